@@ -29,6 +29,7 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers), 1)]
     [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None), 9)]
     [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None), 1)]
+    [InlineData(nameof(ReplicationFaults.BreakOffTransfers), nameof(Script.LongCatchUp), 1)]
     public void An_error_is_noticed(string error, string script, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);

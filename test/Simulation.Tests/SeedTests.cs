@@ -151,6 +151,20 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void A_bare_majority_serves_when_one_slow_snapshot_has_arrived()
+    {
+        var violations = new List<string>();
+        var summary = Seeds.Run(
+            Effort.FirstSeed,
+            Effort.Of(3, 100),
+            new RunOptions { Script = Script.LongCatchUp },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+    }
+
+    [Fact]
     public void A_seed_says_everything()
     {
         Assert.Equal(TraceOf(3), TraceOf(3));

@@ -57,7 +57,7 @@ internal static class Run
     public static RunResult One(int seed, RunOptions options, Trace trace)
     {
         var world = new World(seed, trace);
-        var profile = Profile.Draw(world.NewRandom("profile"), options);
+        var profile = Profile.Draw(world.NewRandom("profile"), options).WithAnyTransfers(world.NewRandom("transfers"));
         var cluster = new SimulatedCluster(world, profile);
         var clients = Enumerable
             .Range(1, profile.Clients)
@@ -76,14 +76,16 @@ internal static class Run
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
         world.RunUntil(() => false, profile.Duration);
         troubles.Mend();
+        var intentsWithin = IntentsWithin + profile.TransferAllowance;
+        var restWithin = RestWithin + profile.TransferAllowance;
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
         if (
             profile.HasTransactions
-            && !world.RunUntil(() => AreDone() && !HasIntents(cluster), IntentsWithin)
+            && !world.RunUntil(() => AreDone() && !HasIntents(cluster), intentsWithin)
             && world.Failures.Count == 0
         )
             world.Fail(
-                $"clients or intents are left {IntentsWithin.TotalSeconds} s after everything was mended: "
+                $"clients or intents are left {intentsWithin.TotalSeconds} s after everything was mended: "
                     + $"{Describe(cluster)}"
             );
         if (
@@ -95,13 +97,13 @@ internal static class Run
                         Resting(cluster, range) is { } leader
                         && feeds.TrueForAll(feed => feed.CompleteUpTo >= leader.Replica.AppliedTimestamp)
                     ),
-                RestWithin
+                restWithin
             )
             && world.Failures.Count == 0
         )
         {
             world.Fail(
-                $"the mended cluster does not come to rest within {RestWithin.TotalSeconds} "
+                $"the mended cluster does not come to rest within {restWithin.TotalSeconds} "
                     + $"s{string.Concat(feeds.Select(feed => $", a feed stands at {feed.CompleteUpTo}"))}: "
                     + $"{Describe(cluster)}"
             );

@@ -110,7 +110,7 @@ public sealed class ReplicatedValue : IAsyncDisposable
         if (_contender is { IsStopped: false } contender)
         {
             contender.Tick();
-            if (contender.UnconfirmedFor > _options.Replication.GiveUpAfter)
+            if (contender.ShouldGiveUp)
                 _ = contender.DisposeAsync().AsTask();
             else if (contender.WhyFull is not null && contender.FindCaughtUp() is { } heir)
                 _ = contender.HandOverAsync(heir.Node).AsTask();

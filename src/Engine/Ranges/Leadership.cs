@@ -196,6 +196,8 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
         Refusal
         ?? RangeFailures.TryAgain(
             ErrorCode.Unavailable,
-            $"range {Range}: fewer than a majority of its replicas answer"
+            Log is { IsFillingQuorum: true }
+                ? $"range {Range}: a replica that its majority needs is still catching up"
+                : $"range {Range}: fewer than a majority of its replicas answer"
         );
 }

@@ -48,6 +48,21 @@ public sealed partial class RangeLeader
     public TimeSpan UnconfirmedFor =>
         _leadership is { IsStarting: false, Log: { } log } ? log.UnconfirmedFor : TimeSpan.Zero;
 
+    /// <summary>
+    /// Whether the leader has the lease, or is filling a voter without which it has no quorum. Another leader could do
+    /// no better then.
+    /// </summary>
+    public bool HoldsRange => _leadership.Log is { } log && (log.HasLease || log.IsFillingQuorum);
+
+    /// <summary>
+    /// Whether the host should end this leadership: it commits nothing, and keeps the followers that hear it from
+    /// electing another leader.
+    /// </summary>
+    public bool ShouldGiveUp => UnconfirmedFor > _acceptor.Options.GiveUpAfter && !HoldsRange;
+
+    /// <summary>Whether a replica is taking a snapshot from this leader, or the log of earlier ones.</summary>
+    public bool IsFillingPeer => _leadership.Log?.IsFillingPeer ?? false;
+
     /// <summary>Whether a voter has everything that this leader has sent.</summary>
     public bool IsCaughtUp(Guid replica) => _leadership.Log?.IsCaughtUp(replica) ?? false;
 
@@ -57,8 +72,8 @@ public sealed partial class RangeLeader
 
     /// <summary>
     /// Becomes the leader: a quorum promises a higher epoch, the most complete log is adopted, and the epoch's first
-    /// record is committed together with everything before it. Only then does the leader serve. <see cref="Tick"/> must
-    /// be called meanwhile.
+    /// record is committed together with everything before it. Only then does the leader serve. That takes as long as
+    /// a voter that the quorum needs is being filled. <see cref="Tick"/> must be called meanwhile.
     /// </summary>
     /// <returns>Null if the leader serves, otherwise the reason why not.</returns>
     public async Task<Failure?> StartAsync()
@@ -272,7 +287,11 @@ public sealed partial class RangeLeader
             start = proposal;
         }
 
-        await Task.WhenAny(start.Task, log.WaitUntilAsync(() => false, _acceptor.Options.CampaignTimeout));
+        do
+        {
+            await Task.WhenAny(start.Task, log.WaitUntilAsync(() => false, _acceptor.Options.CampaignTimeout));
+        } while (!start.Task.IsCompleted && log.IsFillingQuorum);
+
         if (!start.Task.IsCompleted)
             log.End(new DeposedException("no quorum took its first record"));
         var started = await start.Task;

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// What a leader knows of another replica. At most one append or snapshot block is under way to it. The owner
+/// What a leader knows of another replica. At most one append and one snapshot block are under way to it. The owner
 /// synchronizes.
 /// </summary>
 internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
@@ -31,7 +31,7 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// <summary>What it had applied when it last answered.</summary>
     public Lsn Applied { get; set; }
 
-    /// <summary>Whether a request is under way.</summary>
+    /// <summary>Whether an append is under way.</summary>
     public bool InFlight { get; set; }
 
     /// <summary>When the last request left, and its number in the order of sending.</summary>
@@ -74,6 +74,20 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// It votes again when it has everything up to here; zero until the leader has confirmed its epoch.
     /// </summary>
     public Lsn RejoinLsn { get; set; }
+
+    /// <summary>Whether a snapshot is being sent to it. Beside the blocks it gets only heartbeats.</summary>
+    public bool IsTakingSnapshot { get; set; }
+
+    /// <summary>
+    /// The block at which a transfer failed, until a later one gets further; else null. A disk that is too small takes
+    /// the first blocks again and again.
+    /// </summary>
+    public int? FailedBlock { get; set; }
+
+    /// <summary>
+    /// When an answer last showed that it is being filled with a snapshot, or the log of earlier leaders; zero if none.
+    /// </summary>
+    public long FilledAt { get; set; }
 
     /// <summary>Blocks of snapshots that it took.</summary>
     public long SnapshotBlocks { get; set; }

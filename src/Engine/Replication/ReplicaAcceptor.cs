@@ -75,8 +75,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
         /// <summary>Its identity.</summary>
         Candidate Candidate { get; }
 
-        /// <summary>Whether it has the lease. Then its own replica follows nobody else.</summary>
-        bool HasLease { get; }
+        /// <summary>
+        /// Whether it has the lease, or fills a voter that its quorum needs. Then its own replica promises nobody else.
+        /// </summary>
+        bool HoldsRange { get; }
 
         /// <summary>
         /// Ends its lease, and its own replica counts for it no more. Quick and without locks: called in the replica's
@@ -227,9 +229,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         }
     }
 
-    /// <summary>
-    /// Takes one block of a snapshot. An interrupted transfer continues; another sender starts a new one.
-    /// </summary>
+    /// <summary>Takes one block of a snapshot (<see cref="SnapshotReceiver"/>).</summary>
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     public SnapshotAnswer ReceiveSnapshot(SnapshotChunk chunk)
     {
@@ -337,7 +337,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         if (_leases.Holder != request.Candidate && _leases.IsRunning && !ReplicationFaults.ForgetLease)
             return Answer(PromiseOutcome.LeaseRunning) with { LeaseRemaining = -_leases.OverFor };
         if (
-            _contender is { HasLease: true } leader
+            _contender is { HoldsRange: true } leader
             && leader.Candidate != request.Candidate
             && !ReplicationFaults.ForgetLease
         )

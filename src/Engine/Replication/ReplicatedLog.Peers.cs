@@ -17,6 +17,11 @@ internal sealed partial class ReplicatedLog
     private RangeConfiguration _configuration;
     private long _sendNumber;
 
+    /// <param name="Number">The append's number in the order of sending.</param>
+    /// <param name="At">When it left.</param>
+    /// <param name="IsBesideSnapshot">Whether a snapshot was being sent to the same peer.</param>
+    private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot);
+
     /// <summary>Sends what is due to each peer without a request under way. Any thread, no lock held.</summary>
     private void Pump()
     {
@@ -60,9 +65,14 @@ internal sealed partial class ReplicatedLog
     }
 
     private bool IsDue(Peer peer, long now) =>
-        (peer.Next <= _sealed && !peer.IsSilent)
-        || peer.SentNumber <= _confirmAfter
-        || _time.GetElapsedTime(peer.SentAt, now) >= _options.HeartbeatInterval * EarlyHeartbeat;
+        !(peer.IsTakingSnapshot && ReplicationFaults.BreakOffTransfers)
+        && (
+            (peer.Next <= _sealed && !GetsOnlyHeartbeats(peer))
+            || peer.SentNumber <= _confirmAfter
+            || _time.GetElapsedTime(peer.SentAt, now) >= _options.HeartbeatInterval * EarlyHeartbeat
+        );
+
+    private static bool GetsOnlyHeartbeats(Peer peer) => peer.IsSilent || peer.IsTakingSnapshot;
 
     private void MarkSent(Peer peer, long now)
     {
@@ -75,7 +85,7 @@ internal sealed partial class ReplicatedLog
     private bool TryFromWindow(Peer peer, out AppendRequest request)
     {
         request = null!;
-        if (peer.IsSilent)
+        if (GetsOnlyHeartbeats(peer))
         {
             request = Request(peer, _sealed, _sealed >= _start ? Epoch : _startPrevEpoch, default, _sealed);
             return true;
@@ -219,16 +229,15 @@ internal sealed partial class ReplicatedLog
 
     private async Task SendAsync(Peer peer, AppendRequest request, bool isCopy = false)
     {
-        long number;
-        long sentAt;
+        Sending sending;
         lock (_gate)
-            (number, sentAt) = (peer.SentNumber, peer.SentAt);
+            sending = new Sending(peer.SentNumber, peer.SentAt, peer.IsTakingSnapshot);
         try
         {
             var answer = await _transport.AppendAsync(peer.Replica, request);
             if (isCopy)
-                await PaceCopyAsync(peer, sentAt, request.Records.Length);
-            OnAnswer(peer, request, number, sentAt, answer);
+                await PaceCopyAsync(peer, sending.At, request.Records.Length);
+            OnAnswer(peer, request, sending, answer);
         }
         catch (OutOfMemoryException)
         {
@@ -236,7 +245,7 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    private void OnAnswer(Peer peer, AppendRequest request, long number, long sentAt, AppendAnswer? answer)
+    private void OnAnswer(Peer peer, AppendRequest request, Sending sending, AppendAnswer? answer)
     {
         Exception? deposed = null;
         lock (_gate)
@@ -251,6 +260,8 @@ internal sealed partial class ReplicatedLog
             {
                 peer.HeardAt = _time.GetTimestamp();
                 peer.Applied = answer.AppliedLsn;
+                if (ShowsFilling(peer, request, answer))
+                    NoteFilling(peer);
                 if (!_acceptor.Replica.Clock.TryReceive(answer.Clock))
                     answer = null; // a clock that far ahead is not followed, and the answer does not count
             }
@@ -271,8 +282,10 @@ internal sealed partial class ReplicatedLog
                 case AppendOutcome.Accepted:
                     (peer.Recovery, peer.RejoinLsn) = (Guid.Empty, Lsn.Zero);
                     peer.SentBytes += request.Records.Length;
-                    Acknowledge(peer, answer.DurableLsn, number, sentAt, request.LeaseTimestamp);
+                    Acknowledge(peer, answer.DurableLsn, sending, request.LeaseTimestamp);
                     break;
+                case AppendOutcome.Gap or AppendOutcome.Conflict when sending.IsBesideSnapshot:
+                    break; // the position that it names may be from before the snapshot's last block
                 case AppendOutcome.Gap or AppendOutcome.Conflict:
                     peer.Next = Max(Min(answer.NextLsn, _sealed.Next), new Lsn(1));
                     if (answer.Outcome == AppendOutcome.Gap && peer.Next <= request.PrevLsn && peer.Next <= peer.Match)
@@ -301,12 +314,12 @@ internal sealed partial class ReplicatedLog
         Pump();
     }
 
-    private void Acknowledge(Peer peer, Lsn durable, long number, long sentAt, Timestamp lease)
+    private void Acknowledge(Peer peer, Lsn durable, Sending sending, Timestamp lease)
     {
         peer.Match = Max(peer.Match, durable);
         peer.Next = Max(peer.Next, durable.Next);
-        if (number > peer.AckedNumber)
-            (peer.AckedNumber, peer.AckedAt) = (number, sentAt);
+        if (sending.Number > peer.AckedNumber)
+            (peer.AckedNumber, peer.AckedAt) = (sending.Number, sending.At);
         peer.AckedLease = Timestamp.Later(peer.AckedLease, lease);
         RenewLease();
         TrimWindow();

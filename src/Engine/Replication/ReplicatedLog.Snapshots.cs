@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
-/// <summary>Sends the newest checkpoint, block by block, to a replica that lacks more than the log has.</summary>
+/// <summary>
+/// Sends the newest checkpoint, block by block, to a replica that lacks more than the log has. Heartbeats go on
+/// meanwhile, so the replica misses no leader however long a block, a pause or the opening of the checkpoint takes.
+/// </summary>
 internal sealed partial class ReplicatedLog
 {
     /// <summary>After so many unanswered blocks in a row the transfer pauses. The next attempt continues it.</summary>
@@ -14,26 +17,28 @@ internal sealed partial class ReplicatedLog
 
     private async Task SendSnapshotAsync(Peer peer)
     {
+        Lsn? installed = null;
+        lock (_gate)
+            (peer.IsTakingSnapshot, peer.InFlight) = (true, false);
         try
         {
             using var checkpoint = _acceptor.Replica.Log.OpenNewestCheckpoint();
             if (checkpoint is not null && await SendBlocksAsync(peer, checkpoint))
-            {
-                lock (_gate)
-                    peer.Next = checkpoint.Lsn.Next;
-            }
+                installed = checkpoint.Lsn;
         }
         catch (Exception exception)
         {
             lock (_gate)
                 // It is asked again, and will say again that it needs one.
-                peer.Detail = $"no snapshot for it: {exception.Message}";
+                (peer.Detail, peer.FailedBlock) = ($"no snapshot for it: {exception.Message}", peer.FailedBlock ?? 0);
         }
         finally
         {
             lock (_gate)
             {
-                peer.InFlight = false;
+                peer.IsTakingSnapshot = false;
+                if (installed is { } lsn)
+                    (peer.Next, peer.FailedBlock) = (lsn.Next, null);
                 peer.RetryAt = After(_options.RetryPause);
             }
         }
@@ -69,18 +74,23 @@ internal sealed partial class ReplicatedLog
                     Count = count,
                     Crc = Crc32C.Compute(block),
                     Block = block,
+                    Fingerprint = ReplicationFaults.BreakOffTransfers ? 0 : checkpoint.Fingerprint,
                 }
             );
             switch (answer?.Outcome)
             {
                 case null when ++silent < MaxSilentBlocks:
                     break;
+                case null:
+                    lock (_gate)
+                        peer.IsSilent = true; // the checkpoint is not opened again before it answers
+                    return false;
                 case AppendOutcome.Accepted when answer.NextIndex != index || ++silent < MaxSilentBlocks:
                     silent = answer.NextIndex == index ? silent : 0;
                     index = answer.NextIndex;
                     due += TimeToCopy(block.Length);
                     ReplicationInstruments.SnapshotBytesSent.Add(block.Length);
-                    NoteBlock(peer, block.Length);
+                    NoteBlock(peer, block.Length, index);
                     break;
                 case AppendOutcome.Refused:
                     End(new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}"));
@@ -90,6 +100,8 @@ internal sealed partial class ReplicatedLog
                         peer.IsLost = true;
                     return false;
                 default:
+                    lock (_gate)
+                        peer.FailedBlock = Math.Max(index, peer.FailedBlock ?? 0);
                     return false;
             }
         }
@@ -110,13 +122,17 @@ internal sealed partial class ReplicatedLog
     /// <summary>
     /// It answers, so the log keeps what it will need next; and whoever waits for it sees that it gets on.
     /// </summary>
-    private void NoteBlock(Peer peer, int bytes)
+    private void NoteBlock(Peer peer, int bytes, int nextBlock)
     {
         lock (_gate)
         {
             peer.HeardAt = _time.GetTimestamp();
             peer.SnapshotBlocks++;
             peer.SentBytes += bytes;
+            if (nextBlock <= peer.FailedBlock)
+                return;
+            peer.FailedBlock = null;
+            NoteFilling(peer);
         }
     }
 

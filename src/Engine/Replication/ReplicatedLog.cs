@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Replication;
 /// <para>
 /// What holds: committed means durable in the own log and on a majority of the voters, and of this epoch (or before a
 /// record of it that is). A record is sent only after its room on the own disk is certain. No replica gets a second
-/// request before the first was answered or given up. After <c>ended</c> nothing is sent any more; what had been sent
+/// append before the first was answered or given up. After <c>ended</c> nothing is sent any more; what had been sent
 /// has an unknown outcome.
 /// </para>
 /// Peers, readers, leases and membership stand in the other parts of this class.

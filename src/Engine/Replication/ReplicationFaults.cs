@@ -49,5 +49,7 @@ internal static class ReplicationFaults
         // The copy of a reader counts for the quorum.
         ReaderCounts = new(),
         // A replica tells half of the age that its state may have.
-        HalfStaleness = new();
+        HalfStaleness = new(),
+        // A snapshot goes without heartbeats, its sender gives the range up meanwhile, and each epoch sends it anew.
+        BreakOffTransfers = new();
 }

@@ -28,7 +28,10 @@ public sealed record ReplicationOptions
     /// <summary>How long a read or write waits for a quorum to confirm an epoch whose lease ran out.</summary>
     public TimeSpan ConfirmTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a leader goes on without a quorum before it leaves its range to others.</summary>
+    /// <summary>
+    /// How long a leader goes on without a quorum before it leaves its range to others. A voter that it is filling
+    /// counts for so long after each answer.
+    /// </summary>
     public TimeSpan GiveUpAfter { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a leader that stops waits for records under way.</summary>

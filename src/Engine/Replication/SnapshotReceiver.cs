@@ -6,8 +6,8 @@ namespace GrainDb.Engine.Replication;
 
 /// <summary>
 /// Receives a snapshot for one replica: the blocks of a leader's checkpoint, in order, each with its CRC. The complete
-/// snapshot replaces log and state. An interrupted transfer continues; another sender or checkpoint starts a new one. A
-/// crash before the end leaves log and state as they were.
+/// snapshot replaces log and state. An interrupted transfer continues, also in a later epoch; another checkpoint starts
+/// a new one. A crash before the end leaves log and state as they were.
 /// <para>Every member is called in the replica's turn (<see cref="ReplicaAcceptor"/>).</para>
 /// </summary>
 internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogApplier applier) : IDisposable
@@ -15,8 +15,8 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     // Null while no transfer is under way. It counts its blocks.
     private SnapshotInstall? _install;
 
-    // The sender and the checkpoint of that transfer.
-    private (Lsn Lsn, Epoch Epoch, Candidate Sender) _source;
+    // The first chunk of that transfer, without its block.
+    private SnapshotChunk? _first;
 
     /// <summary>Takes one block of a leader that the replica follows.</summary>
     /// <returns>The next block to send; the number of all blocks when none is missing.</returns>
@@ -25,7 +25,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     {
         if (!IsNeeded(chunk))
             return Wanted(chunk.Count);
-        if (_source != (chunk.Lsn, chunk.Epoch, chunk.Sender))
+        if (_first is not null && !IsOfSameCheckpoint(chunk, _first))
             GiveUp();
 
         // When all are written and only their place was not free, the last one comes again.
@@ -38,7 +38,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
             if (_install is null)
             {
                 _install = replica.Log.BeginInstall(chunk.Lsn, chunk.LsnEpoch, chunk.Timestamp, chunk.Meta);
-                _source = (chunk.Lsn, chunk.Epoch, chunk.Sender);
+                _first = chunk with { Block = default };
             }
 
             if (next == written)
@@ -61,6 +61,14 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// </summary>
     private bool IsNeeded(SnapshotChunk chunk) =>
         chunk.Lsn > applier.CommitLsn && (chunk.Lsn > replica.Log.LastLsn || !log.Matches(chunk.Lsn, chunk.LsnEpoch));
+
+    /// <summary>
+    /// Two checkpoints of one position may divide the state into other blocks, so the position alone does not tell.
+    /// Without a fingerprint only blocks of one leadership fit together.
+    /// </summary>
+    private static bool IsOfSameCheckpoint(SnapshotChunk chunk, SnapshotChunk first) =>
+        (chunk.Lsn, chunk.Count, chunk.Fingerprint) == (first.Lsn, first.Count, first.Fingerprint)
+        && (chunk.Fingerprint != 0 || (chunk.Epoch, chunk.Sender) == (first.Epoch, first.Sender));
 
     /// <returns>False: a checkpoint is being written; the last block comes again, for another attempt.</returns>
     private bool TryComplete(SnapshotInstall install, Lsn lsn)

@@ -129,7 +129,7 @@ public sealed partial class RangeReplica
 
             try
             {
-                state.WriteBlocks(copy, into, CheckpointSliceBytes, Gate, cancellationToken);
+                state.WriteBlocks(copy, into, Options.CheckpointBlockBytes, Gate, cancellationToken);
             }
             finally
             {

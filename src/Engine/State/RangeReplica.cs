@@ -28,8 +28,6 @@ namespace GrainDb.Engine.State;
 /// </summary>
 public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 {
-    private const int CheckpointSliceBytes = 256 * 1024;
-
     // Shared by all replicas that have dropped their state, so that dropping needs no memory.
     private static readonly RangeState Dropped = new() { IsTorn = true };
 
@@ -359,7 +357,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             try
             {
                 using var writer = Log.BeginCheckpoint(start, meta, pace);
-                state.WriteBlocks(checkpoint, writer.WriteBlock, CheckpointSliceBytes, Gate, cancellationToken);
+                state.WriteBlocks(checkpoint, writer.WriteBlock, Options.CheckpointBlockBytes, Gate, cancellationToken);
                 writer.Commit();
             }
             finally

@@ -28,4 +28,7 @@ public sealed record RangeReplicaOptions(
     /// range on its node, or by a leader, it has no vote. Only the first opening uses this.
     /// </summary>
     public bool IsUnfilled { get; init; }
+
+    /// <summary>The usual size of a checkpoint's blocks. The replica's gate is held while one is made.</summary>
+    internal int CheckpointBlockBytes { get; init; } = 256 << 10;
 }

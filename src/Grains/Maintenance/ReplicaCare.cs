@@ -35,7 +35,6 @@ internal sealed class ReplicaCare(
     RangeSplits splits,
     LeaderRoutes routes,
     IGrainFactory grains,
-    ReplicationOptions options,
     TimeProvider time,
     ILogger<ReplicaCare> logger
 ) : BackgroundLoop
@@ -108,7 +107,7 @@ internal sealed class ReplicaCare(
             readers.Follow(leader);
             if (leader.HasLease)
                 RepairOrHandOver(range, leader, stopping);
-            else if (leader.UnconfirmedFor > options.GiveUpAfter && MayTry(range))
+            else if (leader.ShouldGiveUp && MayTry(range))
                 StepDown(range, leader, stopping);
         }
         else if (

@@ -230,7 +230,7 @@ internal sealed class ReplicaHost(
             return (null, Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted"), null);
         if (IsLeaving)
             return Unavailable($"node {node.Name} is stopping");
-        if (slot.Leader is { IsStopped: false, HasLease: true } serving)
+        if (slot.Leader is { IsStopped: false, HoldsRange: true } serving)
         {
             slot.Activation = activation ?? slot.Activation; // the earlier activation is gone, or a duplicate
             return (serving, null, null);

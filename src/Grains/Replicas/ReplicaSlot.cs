@@ -43,10 +43,13 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     public override ILoggedReplica? Logged => Replica;
 
     /// <summary>
-    /// A leader is idle when nobody asks it anything; a follower when its leader has stopped and falls silent.
+    /// A leader is idle when nobody asks it anything and it fills no replica; a follower when its leader has stopped
+    /// and falls silent.
     /// </summary>
     public override TimeSpan IdleFor =>
-        Leader?.IdleFor ?? (Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor : TimeSpan.Zero);
+        Leader is { } leader ? (leader.IsFillingPeer ? TimeSpan.Zero : leader.IdleFor)
+        : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
+        : TimeSpan.Zero;
 
     public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
     {

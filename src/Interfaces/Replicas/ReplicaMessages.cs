@@ -334,6 +334,12 @@ public sealed record SnapshotChunk
     /// <summary>The block.</summary>
     [Id(10)]
     public required ReadOnlyMemory<byte> Block { get; init; }
+
+    /// <summary>
+    /// A hash of all blocks, by which a transfer continues in a later epoch. Zero from a sender of <c>5468e57a</c>.
+    /// </summary>
+    [Id(11)]
+    public ulong Fingerprint { get; init; }
 }
 
 /// <summary>Answer to <see cref="SnapshotChunk"/>.</summary>

@@ -27,16 +27,29 @@ internal sealed class ReplicaTrio
     private readonly Dictionary<string, LeaseMemory> _leases = [];
     private readonly RangeId _range;
     private readonly bool _isUnfilled;
+    private readonly int _checkpointBlockBytes;
     private byte _nonce;
 
     /// <param name="options">Null for the defaults.</param>
-    public ReplicaTrio(ReplicationOptions? options = null)
-        : this(Descriptor.Id, isUnfilled: false, new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)), options)
-    { }
+    /// <param name="checkpointBlockBytes">The usual size of the blocks of snapshots.</param>
+    public ReplicaTrio(ReplicationOptions? options = null, int checkpointBlockBytes = 256 << 10)
+        : this(
+            Descriptor.Id,
+            isUnfilled: false,
+            new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)),
+            options,
+            checkpointBlockBytes
+        ) { }
 
-    private ReplicaTrio(RangeId range, bool isUnfilled, FakeTimeProvider time, ReplicationOptions? options)
+    private ReplicaTrio(
+        RangeId range,
+        bool isUnfilled,
+        FakeTimeProvider time,
+        ReplicationOptions? options,
+        int checkpointBlockBytes
+    )
     {
-        (_range, _isUnfilled, Time) = (range, isUnfilled, time);
+        (_range, _isUnfilled, Time, _checkpointBlockBytes) = (range, isUnfilled, time, checkpointBlockBytes);
         Options = options ?? ReplicationOptions.Default;
         foreach (var name in (string[])["node1", "node2", "node3"])
             Add(name);
@@ -72,7 +85,7 @@ internal sealed class ReplicaTrio
         );
 
     /// <summary>The replicas of a range that is to be split off this one, on the same nodes.</summary>
-    public ReplicaTrio Unfilled(RangeId range) => new(range, isUnfilled: true, Time, Options);
+    public ReplicaTrio Unfilled(RangeId range) => new(range, isUnfilled: true, Time, Options, _checkpointBlockBytes);
 
     /// <summary>Gives a node an empty replica. Only the first three nodes vote at first.</summary>
     public ReplicaDescriptor Add(string node)
@@ -105,6 +118,7 @@ internal sealed class ReplicaTrio
                 {
                     Range = _range,
                     IsUnfilled = _isUnfilled,
+                    CheckpointBlockBytes = _checkpointBlockBytes,
                 },
                 Disks[node],
                 new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset)
@@ -144,6 +158,9 @@ internal sealed class ReplicaTrio
 
     /// <summary>How long every fetch takes.</summary>
     public TimeSpan FetchTime { get; set; }
+
+    /// <summary>How long every append with records takes to some nodes.</summary>
+    public Dictionary<string, TimeSpan> SlowAppends { get; } = [];
 
     /// <summary>A node of a version that does not heed what <see cref="AppendRequest.HasForgotten"/> says.</summary>
     public string? Older { get; set; }
@@ -241,8 +258,12 @@ internal sealed class ReplicaTrio
         public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
             Call(to, replica => replica.Promise(request));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
-            Call(to, replica => trio.Append(replica, request));
+        public async Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request)
+        {
+            if (!request.Records.IsEmpty && trio.SlowAppends.TryGetValue(to.Node, out var delay))
+                await Task.Delay(delay, trio.Time);
+            return await Call(to, replica => trio.Append(replica, request));
+        }
 
         public async Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request)
         {

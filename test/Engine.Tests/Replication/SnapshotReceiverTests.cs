@@ -60,7 +60,33 @@ public sealed class SnapshotReceiverTests : IDisposable
     }
 
     [Fact]
-    public void Another_sender_begins_anew()
+    public void A_later_epoch_continues_with_the_same_checkpoint_and_begins_anew_with_another()
+    {
+        var later = _chunks[1] with { Epoch = _chunks[1].Epoch.Next, Sender = new Candidate("node1", Guid.AllBitsSet) };
+        Assert.Equal(1, Receive(_chunks[0] with { Fingerprint = 7 }));
+
+        Assert.Equal(2, Receive(later with { Fingerprint = 7 }));
+        Assert.Equal(0, Receive(later with { Fingerprint = 8 }));
+    }
+
+    [Fact]
+    public void Checkpoints_with_other_bytes_at_the_same_position_have_other_fingerprints()
+    {
+        Assert.Equal(FingerprintOf("one"), FingerprintOf("one"));
+        Assert.NotEqual(FingerprintOf("one"), FingerprintOf("two"));
+
+        static ulong FingerprintOf(string value)
+        {
+            var rig = RangeRig.New();
+            rig.Write(RangeRig.Put("k", value));
+            rig.Replica.Checkpoint(CancellationToken.None);
+            using var checkpoint = rig.Replica.Log.OpenNewestCheckpoint()!;
+            return checkpoint.Fingerprint;
+        }
+    }
+
+    [Fact]
+    public void Another_sender_without_a_fingerprint_begins_anew()
     {
         Assert.Equal(1, Receive(_chunks[0]));
 

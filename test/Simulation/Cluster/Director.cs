@@ -1,6 +1,7 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Topology;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Cluster;
 
@@ -145,13 +146,13 @@ internal sealed class Director
         _isChanging = true;
         var changing = ++_changes;
         var before = leader.Configuration.Members.ToList();
-        _cluster.World.Schedule(Patience * 3, owner: null, () => _isChanging &= changing != _changes);
         var node = _cluster.Node(leader.Candidate.Node);
+        EndChangeIfDead(node.Process!, changing);
         var to = string.Join<ReplicaDescriptor>(", ", voters);
         _cluster.Trace(node, $"changes the voters to {to}");
         node.Process!.Start(async () =>
         {
-            var failure = await leader.ChangeMembershipAsync(voters, Patience);
+            var failure = await leader.ChangeMembershipAsync(voters, Patience + _cluster.Profile.LongestPause);
             _cluster.Trace(
                 node,
                 failure is null
@@ -170,6 +171,16 @@ internal sealed class Director
             });
         });
     }
+
+    /// <summary>A process that dies tells no end of its change. One that lives may copy for long.</summary>
+    private void EndChangeIfDead(SimulatedProcess process, int changing) =>
+        _cluster.World.Schedule(Patience * 3, owner: null, () =>
+        {
+            if (!process.IsAlive)
+                _isChanging &= changing != _changes;
+            else if (_isChanging && changing == _changes)
+                EndChangeIfDead(process, changing);
+        });
 
     private void Look()
     {

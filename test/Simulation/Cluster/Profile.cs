@@ -17,6 +17,12 @@ internal sealed record Profile
     /// <summary>Largest error of a monotonic clock's speed; two such errors fit into the drift margin.</summary>
     public const double MaxDrift = 0.04;
 
+    /// <summary>More than all transfers to one replica have in a run.</summary>
+    private const long LargestTransferBytes = 256 << 10;
+
+    /// <summary>More than an append of a slow transfer has, and half of its largest block.</summary>
+    private const long LargestPieceBytes = 8 << 10;
+
     /// <summary>Replicas that the range begins with.</summary>
     public int Voters { get; init; } = 3;
 
@@ -93,6 +99,16 @@ internal sealed record Profile
 
     public ReplicationOptions Replication { get; init; } = Fast;
 
+    /// <summary>The usual size of the blocks of checkpoints and snapshots.</summary>
+    public int CheckpointBlockBytes { get; init; } = 256 << 10;
+
+    /// <summary>About the longest pause with which a leader keeps a transfer to its rate.</summary>
+    public TimeSpan LongestPause => TimeSpan.FromSeconds(LargestPieceBytes / Replication.MaxSnapshotBytesPerSecond);
+
+    /// <summary>How much longer a mended cluster may need because its transfers are slow.</summary>
+    public TimeSpan TransferAllowance =>
+        TimeSpan.FromSeconds(LargestTransferBytes / Replication.MaxSnapshotBytesPerSecond);
+
     /// <summary>
     /// Whether clocks may be further apart than the nodes were told: then real-time order is not promised.
     /// </summary>
@@ -139,6 +155,8 @@ internal sealed record Profile
                 return ClocksApart(random);
             case Script.GivenUp:
                 return GivenUp(random);
+            case Script.LongCatchUp:
+                return LongCatchUp(random);
             case var chosen:
                 return Scripted(chosen, random);
         }
@@ -188,6 +206,47 @@ internal sealed record Profile
             }
             : profile;
     }
+
+    /// <summary>
+    /// In a quarter of the runs that follow no course: the same with snapshots that take longer than leases and
+    /// campaigns, and with the checkpoints that make them necessary.
+    /// </summary>
+    /// <param name="random">Its own, so that the rest of the mixture does not depend on this choice.</param>
+    public Profile WithAnyTransfers(Random random) =>
+        Script == Script.None && random.Next(4) == 0
+            ? WithSlowTransfers(512 << random.Next(5), random) with
+            {
+                Troubles = new Dictionary<Trouble, double>(Troubles)
+                {
+                    [Trouble.Checkpoint] = Math.Max(Troubles.Values.Sum(), 1),
+                },
+            }
+            : this;
+
+    /// <summary>A block takes up to five leases, and the leader keeps little for a follower that is away.</summary>
+    private Profile WithSlowTransfers(int bytesPerSecond, Random random) =>
+        this with
+        {
+            CheckpointBlockBytes = (2 * bytesPerSecond) >> random.Next(5),
+            Replication = Replication with
+            {
+                MaxSnapshotBytesPerSecond = bytesPerSecond,
+                GiveUpAfter = Replication.LeaseDuration * 3,
+                RetainFor = Replication.LeaseDuration,
+                MaxWindowBytes = 512,
+            },
+        };
+
+    /// <summary>Three voters on a good network, and time for the slowest snapshot.</summary>
+    private static Profile LongCatchUp(Random random) =>
+        new Profile
+        {
+            Script = Script.LongCatchUp,
+            Nodes = 3,
+            Duration = TimeSpan.FromSeconds(45),
+            Working = TimeSpan.FromSeconds(12),
+            ThinkTime = TimeSpan.FromMilliseconds(15),
+        }.WithSlowTransfers(256 << random.Next(2), random);
 
     /// <summary>
     /// The same with ranges that are split, and more keys, so that there is something to divide. Where there are more

@@ -60,4 +60,10 @@ internal enum Script
     /// coordinators go on.
     /// </summary>
     GivenUp,
+
+    /// <summary>
+    /// A voter returns and needs a slow snapshot. Meanwhile one of the other two is lost, and stays away until the
+    /// range serves.
+    /// </summary>
+    LongCatchUp,
 }

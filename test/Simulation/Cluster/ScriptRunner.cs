@@ -7,7 +7,7 @@ namespace GrainDb.Simulation.Cluster;
 /// Carries scripts out again and again while things break, with the first range. Waiting is in virtual time, so a step
 /// happens exactly when its condition comes true.
 /// </summary>
-internal sealed class ScriptRunner
+internal sealed partial class ScriptRunner
 {
     private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(100);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -25,7 +25,11 @@ internal sealed class ScriptRunner
         _director = _range.Director;
         _random = cluster.World.NewRandom("script");
         _process = new SimulatedProcess(cluster.World, "script", _random);
-        if (cluster.Profile.Script is not (Script.None or Script.LateDecision or Script.ClocksApart or Script.GivenUp))
+        if (cluster.Profile.Script == Script.LongCatchUp)
+            _process.Start(LongCatchUpAsync);
+        else if (
+            cluster.Profile.Script is not (Script.None or Script.LateDecision or Script.ClocksApart or Script.GivenUp)
+        )
             _process.Start(RunAsync);
     }
 

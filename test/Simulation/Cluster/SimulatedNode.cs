@@ -230,7 +230,7 @@ internal sealed class SimulatedNode
             )
         );
         _leaders.Add(leader);
-        await using var ticks = Clock.CreateTimer(_ => leader.Tick(), null, TickInterval, TickInterval);
+        await using var ticks = Clock.CreateTimer(_ => Tick(leader), null, TickInterval, TickInterval);
         Trace($"stands as {leader.Candidate.Nonce.ToString("N")[^4..]}");
         try
         {
@@ -257,6 +257,15 @@ internal sealed class SimulatedNode
             newest.Life.Break(reason);
         Trace($"led epoch {leader.Epoch} as {leader.Candidate.Nonce.ToString("N")[^4..]} no more");
         _leaders.Remove(leader);
+    }
+
+    private void Tick(RangeLeader leader)
+    {
+        leader.Tick();
+        if (leader is not { IsStopped: false, ShouldGiveUp: true })
+            return;
+        Trace($"gives range {leader.Range} up");
+        Process!.Start(() => leader.DisposeAsync().AsTask());
     }
 
     private void OnLeading(SimulatedRange range, RangeLeader leader)

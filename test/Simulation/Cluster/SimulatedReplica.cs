@@ -61,6 +61,7 @@ internal sealed class SimulatedReplica(
         )
         {
             IsUnfilled = isUnfilled,
+            CheckpointBlockBytes = cluster.Profile.CheckpointBlockBytes,
         };
 
     /// <summary>A process begins, or the replica does.</summary>

@@ -17,19 +17,19 @@ public sealed record InvalidCheckpoint(string File, string Reason);
 /// </summary>
 public sealed class CheckpointReader : IDisposable
 {
+    // The constants of FNV-1a with 64 bits.
+    private const ulong HashStart = 0xcbf29ce484222325;
+    private const ulong HashFactor = 0x100000001b3;
+
     private readonly IWalFile _file;
     private readonly CheckpointHeader _header;
     private readonly CheckpointFooter _footer;
-    private readonly IReadOnlyList<long> _positions;
+    private readonly List<Block> _blocks;
 
-    private CheckpointReader(
-        IWalFile file,
-        CheckpointHeader header,
-        CheckpointFooter footer,
-        IReadOnlyList<long> positions
-    )
+    private CheckpointReader(IWalFile file, CheckpointHeader header, CheckpointFooter footer, List<Block> blocks)
     {
-        _positions = positions;
+        _blocks = blocks;
+        Fingerprint = blocks.Aggregate(HashStart, (hash, block) => (hash ^ block.Crc) * HashFactor);
         _file = file;
         _header = header;
         _footer = footer;
@@ -61,6 +61,9 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>Newer checkpoints that were invalid and therefore skipped. Normally empty.</summary>
     public IReadOnlyList<InvalidCheckpoint> PassedOver { get; internal init; } = [];
 
+    /// <summary>A hash of the checksums of all blocks: tells checkpoints of the same position apart.</summary>
+    internal ulong Fingerprint { get; }
+
     /// <summary>Replaces the timestamp that format version 1 does not store.</summary>
     internal Timestamp LargestOfLog { get; set; }
 
@@ -72,12 +75,12 @@ public sealed class CheckpointReader : IDisposable
     public byte[] ReadBlock(long number)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(number);
-        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(number, _positions.Count);
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(number, _blocks.Count);
         var buffer = Array.Empty<byte>();
         try
         {
-            var position = _positions[(int)number];
-            var problem = TryReadBlock(_file, position, number, ref buffer, out var length);
+            var position = _blocks[(int)number].Position;
+            var problem = TryReadBlock(_file, position, number, ref buffer, out var length, out _);
             return problem.Length == 0
                 ? buffer.AsSpan(0, length).ToArray()
                 : throw new WalCorruptionException(_file.Path, position, problem);
@@ -98,7 +101,7 @@ public sealed class CheckpointReader : IDisposable
         {
             for (var number = 0L; number < _footer.Blocks; number++)
             {
-                var problem = TryReadBlock(_file, position, number, ref buffer, out var length);
+                var problem = TryReadBlock(_file, position, number, ref buffer, out var length, out _);
                 if (problem.Length > 0)
                     throw new WalCorruptionException(_file.Path, position, problem);
                 yield return buffer.AsMemory(0, length);
@@ -141,7 +144,7 @@ public sealed class CheckpointReader : IDisposable
             return null;
         }
 
-        List<long> positions = [];
+        List<Block> blocks = [];
         CheckpointReader? reader = null;
         try
         {
@@ -150,13 +153,13 @@ public sealed class CheckpointReader : IDisposable
                     file,
                     range,
                     incarnation,
-                    verifyBlocks ? positions : null,
+                    verifyBlocks ? blocks : null,
                     out var header,
                     out var footer,
                     out problem
                 )
             )
-                reader = new(file, header, footer, positions) { PassedOver = passedOver };
+                reader = new(file, header, footer, blocks) { PassedOver = passedOver };
             return reader;
         }
         finally
@@ -170,7 +173,7 @@ public sealed class CheckpointReader : IDisposable
         IWalFile file,
         RangeId range,
         Guid incarnation,
-        List<long>? positions,
+        List<Block>? blocks,
         out CheckpointHeader header,
         out CheckpointFooter footer,
         out string problem
@@ -185,8 +188,8 @@ public sealed class CheckpointReader : IDisposable
             problem = "the LSN in the header differs from the one in the file name";
         else if (!TryReadFooter(file, header, out footer))
             problem = "checkpoint footer is damaged";
-        else if (positions is not null)
-            problem = CheckBlocks(file, header, footer, positions);
+        else if (blocks is not null)
+            problem = CheckBlocks(file, header, footer, blocks);
         return problem.Length == 0;
     }
 
@@ -210,7 +213,7 @@ public sealed class CheckpointReader : IDisposable
         IWalFile file,
         CheckpointHeader header,
         CheckpointFooter footer,
-        List<long> positions
+        List<Block> blocks
     )
     {
         var buffer = Array.Empty<byte>();
@@ -219,10 +222,10 @@ public sealed class CheckpointReader : IDisposable
         {
             for (var number = 0L; number < footer.Blocks; number++)
             {
-                var problem = TryReadBlock(file, position, number, ref buffer, out var length);
+                var problem = TryReadBlock(file, position, number, ref buffer, out var length, out var crc);
                 if (problem.Length > 0)
                     return $"{problem} at offset {position}";
-                positions.Add(position);
+                blocks.Add(new Block(position, crc));
                 position += CheckpointFooter.BlockHeaderBytes + length;
             }
         }
@@ -234,10 +237,17 @@ public sealed class CheckpointReader : IDisposable
         return position == file.Length - CheckpointFooter.Bytes ? "" : "the blocks do not end at the footer";
     }
 
-    private static string TryReadBlock(IWalFile file, long position, long number, ref byte[] buffer, out int length)
+    private static string TryReadBlock(
+        IWalFile file,
+        long position,
+        long number,
+        ref byte[] buffer,
+        out int length,
+        out uint crc
+    )
     {
         Span<byte> header = stackalloc byte[CheckpointFooter.BlockHeaderBytes];
-        length = 0;
+        (length, crc) = (0, 0);
         if (file.Read(position, header) != header.Length)
             return "the file ends inside a block";
         var announced = BinaryPrimitives.ReadUInt32LittleEndian(header);
@@ -253,8 +263,9 @@ public sealed class CheckpointReader : IDisposable
         var block = buffer.AsSpan(0, length);
         if (file.Read(position + header.Length, block) != length)
             return "the file ends inside a block";
-        return BinaryPrimitives.ReadUInt32LittleEndian(header[4..]) == CheckpointFooter.BlockCrc(number, block)
-            ? ""
-            : "block checksum does not match";
+        crc = BinaryPrimitives.ReadUInt32LittleEndian(header[4..]);
+        return crc == CheckpointFooter.BlockCrc(number, block) ? "" : "block checksum does not match";
     }
+
+    private readonly record struct Block(long Position, uint Crc);
 }

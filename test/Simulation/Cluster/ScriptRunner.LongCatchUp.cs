@@ -1,0 +1,94 @@
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Simulation.Cluster;
+
+/// <summary>
+/// The course <see cref="Script.LongCatchUp"/>. It runs once, and checks what the end of a run cannot, because by then
+/// all nodes are back: that a bare majority makes progress.
+/// </summary>
+internal sealed partial class ScriptRunner
+{
+    private const int LookMilliseconds = 20;
+
+    /// <summary>For elections, for loading states, and for the records after the snapshot.</summary>
+    private static readonly TimeSpan BesideTransfer = TimeSpan.FromSeconds(5);
+
+    private async Task LongCatchUpAsync()
+    {
+        while (!_director.IsEveryVoterSound)
+            await DelayAsync(LookMilliseconds);
+        var (first, second, behind) = Three(_director.Serving!.Candidate.Node);
+        var had = behind.NewestOf(_range)!.Replica.Log.LastLsn;
+        behind.Crash(disk => disk.AfterProcessKill());
+        var shortest = _cluster.Profile.Replication.CampaignTimeout * (2 + _random.NextDouble());
+        while (Others(behind.Name).Exists(node => FirstLsn(node) <= had.Next || TransferFrom(node) < shortest))
+        {
+            if (!_cluster.AreClientsWorking)
+            {
+                _cluster.World.Fail("the course needs logs that do not reach back, and a long snapshot");
+                return;
+            }
+
+            await DelayAsync(500 + _random.Next(500));
+            foreach (var node in Others(behind.Name))
+                _cluster.World.Schedule(TimeSpan.Zero, node.Process, node.Checkpoint);
+            await DelayAsync(LookMilliseconds);
+        }
+
+        behind.Start();
+        await DelayAsync(_random.Next(1500));
+        var (lost, left) = _random.Next(2) == 0 ? (first, second) : (second, first);
+        lost.Crash(disk => disk.AfterProcessKill());
+        if (behind.NewestOf(_range)!.Replica.Log.LastLsn.Next >= FirstLsn(left))
+            _cluster.World.Fail("the course needs a voter that is still behind");
+        await ExpectServiceAsync(left, behind);
+        lost.Start();
+    }
+
+    /// <summary>
+    /// Waits as long as one transfer takes. The voter that is behind campaigns whenever it misses its leader, as nodes
+    /// have it do; and in some runs the leader begins a new epoch.
+    /// </summary>
+    private async Task ExpectServiceAsync(SimulatedNode whole, SimulatedNode behind)
+    {
+        var last = whole.NewestOf(_range)!.Replica.Log.LastLsn;
+        var transfer = TransferFrom(whole);
+        var since = _cluster.World.Elapsed;
+        var limit = (transfer * (1 + (2 * Profile.MaxDrift))) + BesideTransfer;
+        if (since + limit > _cluster.Profile.Duration)
+            _cluster.World.Fail($"the course has no time for a transfer of {transfer.TotalSeconds:0.0} s");
+        if (_random.Next(2) == 0)
+            _cluster.World.Schedule(transfer * _random.NextDouble(), owner: null, () => _director.Place(whole.Name));
+        while (!(_director.Serving?.Replica.AppliedLsn >= last && behind.NewestOf(_range)!.Replica.Log.LastLsn >= last))
+        {
+            if (_cluster.World.Elapsed - since > limit)
+            {
+                _cluster.World.Fail(
+                    $"a majority has been up for {limit.TotalSeconds:0.0} s, and the range does not serve; "
+                        + $"its snapshot takes {transfer.TotalSeconds:0.0} s"
+                );
+                return;
+            }
+
+            if (
+                behind.LeadersOf(_range).Count == 0
+                && behind.NewestOf(_range) is { ExpectsLeader: true } replica
+                && replica.LeaseOverFor > TimeSpan.Zero
+            )
+                behind.Process!.Start(() => behind.LeadAsync(_range));
+            await DelayAsync(LookMilliseconds);
+        }
+
+        _cluster.Trace(behind, $"has caught up; its snapshot took {transfer.TotalSeconds:0.0} s");
+    }
+
+    private TimeSpan TransferFrom(SimulatedNode node)
+    {
+        using var checkpoint = node.NewestOf(_range)!.Replica.Log.OpenNewestCheckpoint()!;
+        return TimeSpan.FromSeconds(
+            (double)checkpoint.BlockBytes / _cluster.Profile.Replication.MaxSnapshotBytesPerSecond
+        );
+    }
+
+    private Lsn FirstLsn(SimulatedNode node) => node.NewestOf(_range)!.Replica.Log.FirstLsn;
+}
