@@ -43,8 +43,10 @@ metadata:
 spec:
   replicas: 3
   serviceName: graindb-nodes
-  podManagementPolicy: Parallel # after an outage no pod becomes ready alone. Updates still go one pod at a time
-  minReadySeconds: 10
+  podManagementPolicy: Parallel # after an outage no pod becomes ready alone
+  updateStrategy: # a rolling update of parallel pods would stop one while another is down. Run restart.sh instead
+    type: OnDelete
+    rollingUpdate: null # removes the default from a StatefulSet that an earlier version of this file made
   selector:
     matchLabels: { app.kubernetes.io/name: graindb, app.kubernetes.io/component: node }
   template:
@@ -95,8 +97,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Equal disks fill together, and must still serve reads. The disruption budget counts ready pods, so a new pod
+          # is ready only when it has caught up.
           readinessProbe:
-            httpGet: { scheme: HTTPS, port: https, path: /health/ready }
+            httpGet: { scheme: HTTPS, port: https, path: "/health/ready?exclude=disk&include=replicas" }
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:

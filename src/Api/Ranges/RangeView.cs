@@ -126,6 +126,10 @@ public sealed record RangeView
 
     public required IReadOnlyList<ReplicaView> Replicas { get; init; }
 
+    [Description("True while it waits for its three replicas, as the ranges of a new database do. Else absent.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? LacksReplicas { get; init; }
+
     internal static RangeView Of(RangeStatus status)
     {
         var range = status.Descriptor;
@@ -150,6 +154,7 @@ public sealed record RangeView
             Undecided = status.Undecided?.Select(UndecidedView.Of).ToList(),
             GcThreshold = status.Family == KeyspaceFamily.Strong ? status.GcThreshold.ToString() : null,
             Configuration = ConfigurationView.Of(status.Configuration),
+            LacksReplicas = status.LacksReplicas ? true : null,
             Replicas =
             [
                 .. status.Replicas.Select(replica =>

@@ -10,7 +10,7 @@ internal sealed class StatusVerb()
         """
         Say whether the cluster is healthy, and list its nodes.
         Also lists ranges with a problem, and operations that run.
-        Exit code 1: a node is down, or a replica does not work.
+        Exit code 1: a node is down, or a replica does not work or is far behind.
         Example: graindb status --endpoint http://localhost:8080
         """
     )

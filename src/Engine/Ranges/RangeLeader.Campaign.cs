@@ -39,6 +39,10 @@ public sealed partial class RangeLeader
         string? Detail
     )> Peers => _leadership.Log?.Peers ?? [];
 
+    /// <summary>How well the other replicas keep up; empty before the leader was elected.</summary>
+    public IReadOnlyList<(ReplicaDescriptor Replica, FollowerProgress Progress)> Followers =>
+        _leadership.Log?.Followers ?? [];
+
     /// <summary>Whether a quorum has recently confirmed this leader.</summary>
     public bool HasLease => _leadership.Log?.HasLease ?? false;
 

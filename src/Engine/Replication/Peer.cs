@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Replication;
 /// What a leader knows of another replica. At most one append and one snapshot block are under way to it. The owner
 /// synchronizes.
 /// </summary>
-internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
+internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 {
     public ReplicaDescriptor Replica { get; } = replica;
 
@@ -27,6 +27,8 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next)
     /// records.
     /// </summary>
     public Lsn Match { get; set; }
+
+    public FollowerLag Lag { get; } = new(next, now);
 
     /// <summary>What it had applied when it last answered.</summary>
     public Lsn Applied { get; set; }

@@ -119,6 +119,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>The node of the leader that it last followed or promised to; empty before the first.</summary>
     public string LeaderNode => Replica.Promise.PromisedNode;
 
+    /// <summary>The epoch of the last record in its log.</summary>
+    public Epoch LastEpoch => Replica.Log.LastEpoch;
+
     /// <summary>How long its leader has been silent.</summary>
     public TimeSpan SilentFor => _leases.SilentFor;
 

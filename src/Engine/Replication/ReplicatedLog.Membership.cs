@@ -74,6 +74,17 @@ internal sealed partial class ReplicatedLog
         }
     }
 
+    /// <summary>How well the other replicas keep up.</summary>
+    public IReadOnlyList<(ReplicaDescriptor Replica, FollowerProgress Progress)> Followers
+    {
+        get
+        {
+            var oldest = After(-_options.BehindAfter);
+            lock (_gate)
+                return [.. _peers.Values.Select(peer => (peer.Replica, peer.Lag.Judge(peer.Match < Needed, oldest)))];
+        }
+    }
+
     /// <summary>Whether a replica has everything, and its disk has room.</summary>
     public bool IsCaughtUp(Guid replica)
     {
@@ -261,7 +272,7 @@ internal sealed partial class ReplicatedLog
         foreach (var replica in replicas)
         {
             if (replica.Id != _acceptor.Id && !_peers.ContainsKey(replica.Id))
-                _peers.Add(replica.Id, new Peer(replica, _sealed.Next));
+                _peers.Add(replica.Id, new Peer(replica, _sealed.Next, _time.GetTimestamp()));
         }
     }
 }

@@ -22,6 +22,9 @@ internal sealed partial class ReplicatedLog
     /// <param name="IsBesideSnapshot">Whether a snapshot was being sent to the same peer.</param>
     private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot);
 
+    /// <summary>What a follower must have to count for the next commit. Under the lock.</summary>
+    private Lsn Needed => Max(_commit, _start);
+
     /// <summary>Sends what is due to each peer without a request under way. Any thread, no lock held.</summary>
     private void Pump()
     {
@@ -197,6 +200,8 @@ internal sealed partial class ReplicatedLog
             isCopy = isNewcomer && last.Next < peer.FirstNew;
             lock (_gate)
             {
+                if (last.Next < Needed)
+                    peer.Lag.NoteLongLog();
                 request = Request(peer, prev, prevEpoch, records, last);
                 MarkSent(peer, _time.GetTimestamp());
             }
@@ -256,7 +261,11 @@ internal sealed partial class ReplicatedLog
             peer.LastOutcome = answer?.Outcome;
             peer.Detail = answer?.Detail;
             peer.IsSilent = answer is null;
-            if (answer is not null)
+            if (answer is null)
+            {
+                peer.Lag.NoteSilence(Needed, _time.GetTimestamp());
+            }
+            else
             {
                 peer.HeardAt = _time.GetTimestamp();
                 peer.Applied = answer.AppliedLsn;
@@ -318,6 +327,7 @@ internal sealed partial class ReplicatedLog
     {
         peer.Match = Max(peer.Match, durable);
         peer.Next = Max(peer.Next, durable.Next);
+        peer.Lag.NoteAcknowledged(peer.Match, Needed, peer.HeardAt);
         if (sending.Number > peer.AckedNumber)
             (peer.AckedNumber, peer.AckedAt) = (sending.Number, sending.At);
         peer.AckedLease = Timestamp.Later(peer.AckedLease, lease);

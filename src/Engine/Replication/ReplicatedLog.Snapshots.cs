@@ -19,7 +19,11 @@ internal sealed partial class ReplicatedLog
     {
         Lsn? installed = null;
         lock (_gate)
+        {
             (peer.IsTakingSnapshot, peer.InFlight) = (true, false);
+            peer.Lag.NoteSnapshot(Needed, _time.GetTimestamp());
+        }
+
         try
         {
             using var checkpoint = _acceptor.Replica.Log.OpenNewestCheckpoint();

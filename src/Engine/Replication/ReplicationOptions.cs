@@ -34,6 +34,9 @@ public sealed record ReplicationOptions
     /// </summary>
     public TimeSpan GiveUpAfter { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>A follower that lacks what was committed so long ago is shown as behind.</summary>
+    public TimeSpan BehindAfter { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>How long a leader that stops waits for records under way.</summary>
     public TimeSpan DrainTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -48,10 +48,14 @@ internal sealed class ReplicaCare(
     /// <summary>How long the next node waits for the previous one to win its election.</summary>
     private static readonly TimeSpan TurnLength = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>At most so many ranges are woken in one round because this node lost their replicas.</summary>
+    /// <summary>A voter that takes nothing, as on a full disk, must not keep its range in memory.</summary>
+    private static readonly TimeSpan PauseBetweenCatchUps = TimeSpan.FromSeconds(10);
+
+    /// <summary>At most so many ranges are woken in one round for each reason, except for splits.</summary>
     private const int MaxWakesAtOnce = 16;
 
     private readonly ConcurrentDictionary<RangeId, long> _lastAttempt = new();
+    private readonly Dictionary<RangeId, long> _wokenForCatchUp = [];
     private readonly ConcurrentDictionary<RangeId, Task> _repairs = new();
     private readonly ConcurrentDictionary<RangeId, bool> _silent = new();
     private long _lastSearch;
@@ -174,8 +178,9 @@ internal sealed class ReplicaCare(
 
     /// <summary>
     /// Wakes ranges that need a leader although nobody asks them anything: one whose replica this node has lost, so
-    /// that it is replaced; and both parts of one that was split, because only the old range can fill the replicas of
-    /// the new one, and keeps its log until that is led.
+    /// that it is replaced; one that went idle while a voter was away, so that the voter catches up; and both parts of
+    /// one that was split, because only the old range can fill the replicas of the new one, and keeps its log until
+    /// that is led.
     /// </summary>
     private void WakeRanges()
     {
@@ -196,9 +201,31 @@ internal sealed class ReplicaCare(
             var range in lost.Select(range => range.Id)
                 .Take(MaxWakesAtOnce)
                 .Concat(split)
+                .Concat(TakeDueCatchUps(snapshot, now))
                 .Where(range => local.Find(range) is null && MayTry(range))
         )
             grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
+    }
+
+    private List<RangeId> TakeDueCatchUps(MetaSnapshot snapshot, long now)
+    {
+        foreach (var (range, woken) in _wokenForCatchUp)
+        {
+            if (time.GetElapsedTime(woken, now) >= PauseBetweenCatchUps)
+                _wokenForCatchUp.Remove(range);
+        }
+
+        return
+        [
+            .. snapshot
+                .Ranges.Select(range => range.Id)
+                .Where(range =>
+                    host.FindSlot(range) is { Leader: null, LeftBehind: { } behind }
+                    && Array.Exists(behind, voter => live.Find(voter.Node) is not null)
+                    && _wokenForCatchUp.TryAdd(range, now)
+                )
+                .Take(MaxWakesAtOnce),
+        ];
     }
 
     /// <summary>Removes what is kept about deleted ranges.</summary>

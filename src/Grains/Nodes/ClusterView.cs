@@ -17,7 +17,7 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>
 /// Shows the ring, the nodes and the ranges: rows of the meta range joined with the reports of live nodes.
 /// </summary>
-internal sealed class ClusterView(
+internal sealed partial class ClusterView(
     NodeOptions node,
     MetaRequests meta,
     DatabaseMembership membership,
@@ -157,13 +157,7 @@ internal sealed class ClusterView(
             ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(),
             cancellationToken
         );
-        var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
-        var statuses = ranges.Select(range =>
-            RangeStatusBuilder.Build(range, FamilyOf(snapshot, range), reports).WithAnchorRegions(snapshot) with
-            {
-                HasFewReplicas = few.Contains(range.Keyspace),
-            }
-        );
+        var statuses = RangeStatusBuilder.BuildAll(snapshot, ranges, reports);
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
     }
 
@@ -176,9 +170,7 @@ internal sealed class ClusterView(
             descriptor.AllReplicas.Select(replica => replica.Node).Distinct(),
             cancellationToken
         );
-        return RangeStatusBuilder
-            .Build(descriptor, FamilyOf(snapshot, descriptor), reports)
-            .WithAnchorRegions(snapshot);
+        return RangeStatusBuilder.BuildAll(snapshot, [descriptor], reports).Single();
     }
 
     public async Task TransferLeaderAsync(RangeId range, string target, CancellationToken cancellationToken)

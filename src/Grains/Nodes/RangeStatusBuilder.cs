@@ -1,4 +1,7 @@
+using GrainDb.Engine.Replication;
+using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -9,16 +12,38 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>Joins a range's descriptor with the reports of its nodes.</summary>
 internal static class RangeStatusBuilder
 {
+    /// <summary>Adds what only the catalog knows. No range gets replicas while a node is too old for that.</summary>
+    public static IEnumerable<RangeStatus> BuildAll(
+        MetaSnapshot snapshot,
+        IEnumerable<RangeDescriptor> ranges,
+        IReadOnlyDictionary<string, NodeReport?> reports
+    )
+    {
+        const int Usual = KeyspaceRules.DefaultReplicationFactor;
+        var few = PlacementPlanner.FindFewReplicas(snapshot).ToHashSet(StringComparer.Ordinal);
+        return ranges.Select(range =>
+            Build(range, snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong, reports)
+                .WithAnchorRegions(snapshot) with
+            {
+                HasFewReplicas = few.Contains(range.Keyspace),
+                LacksReplicas =
+                    range.Replicas is [var first, ..] and { Length: < Usual }
+                    && !few.Contains(range.Keyspace)
+                    && snapshot.MayMove
+                    && snapshot.Rings.GetValueOrDefault(snapshot.RegionOf(first.Node) ?? "")?.Nodes.Count >= Usual,
+            }
+        );
+    }
+
     public static RangeStatus Build(
         RangeDescriptor range,
         KeyspaceFamily family,
         IReadOnlyDictionary<string, NodeReport?> reports
     )
     {
-        var known = range
-            .Replicas.Select(replica => (Replica: replica, Report: Find(reports, replica, range.Id)))
-            .ToList();
-        var (leading, leader) = known.FirstOrDefault(pair => pair.Report is { Role: ReplicaRole.Leader });
+        var together = new RangeReports(range, reports);
+        var known = together.Voters;
+        var (leading, leader) = together.Leader;
         // The leader's log has the valid configuration. Without a leader, take the one of the most advanced log.
         var configuration = leader?.Configuration
             ?? known
@@ -27,7 +52,7 @@ internal static class RangeStatusBuilder
                 .MaxBy(report => (report!.Epoch, report.Lsn))
                 ?.Configuration;
         var readers = (range.Readers ?? []).Select(reader =>
-            ToStatus(reader.Node, Find(reports, reader, range.Id), leader) with
+            ToStatus(reader.Node, Find(reports, reader, range.Id), together) with
             {
                 Id = reader.Id,
                 Role = ReplicaRole.Reader,
@@ -37,11 +62,16 @@ internal static class RangeStatusBuilder
         {
             Descriptor = range,
             Family = family,
-            Leader = leader is null ? null : leading.Node,
+            Leader = leading?.Node,
             Epoch = leader?.Epoch ?? default,
             Replicas =
             [
-                .. known.Select(pair => ToStatus(pair.Replica.Node, pair.Report, leader) with { Id = pair.Replica.Id }),
+                .. known.Select(pair =>
+                    ToStatus(pair.Replica.Node, pair.Report, together) with
+                    {
+                        Id = pair.Replica.Id,
+                    }
+                ),
                 .. readers,
             ],
             Configuration = configuration,
@@ -56,7 +86,7 @@ internal static class RangeStatusBuilder
     }
 
     /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
-    public static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) =>
+    private static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) =>
         status with
         {
             Undecided = status
@@ -71,10 +101,11 @@ internal static class RangeStatusBuilder
                 .ToArray(),
         };
 
-    public static bool IsUnhealthy(RangeStatus status) =>
-        status.Replicas.Any(replica => replica.State is not (ReplicaState.Idle or ReplicaState.Member));
+    public static bool IsUnhealthy(RangeStatus status) => status.LacksReplicas || !status.Replicas.All(Works);
 
-    private static ReplicaStatus ToStatus(string node, ReplicaReport? report, ReplicaReport? leader)
+    public static bool Works(ReplicaStatus replica) => replica.State is ReplicaState.Idle or ReplicaState.Member;
+
+    private static ReplicaStatus ToStatus(string node, ReplicaReport? report, RangeReports together)
     {
         if (report is null)
             return new ReplicaStatus(
@@ -87,15 +118,23 @@ internal static class RangeStatusBuilder
             );
 
         // A follower may have more records than the leader, from a former leader. It does not lag.
+        var leader = together.Leader.Report;
         var lag =
             leader is null || report.State == ReplicaState.Idle || report.Lsn > leader.Lsn
                 ? 0
                 : (long)(leader.Lsn.Value - report.Lsn.Value);
-        return new ReplicaStatus(node, report.Role, report.State, report.Lsn, lag, report.Detail)
+        var status = new ReplicaStatus(node, report.Role, report.State, report.Lsn, lag, report.Detail)
         {
             Applied = report.Applied,
             Eventual = report.Eventual,
         };
+        return Works(status) && together.ProgressOf(report) == FollowerProgress.Behind
+            ? status with
+            {
+                State = ReplicaState.Behind,
+                Detail = "it must catch up before it can help to commit",
+            }
+            : status;
     }
 
     /// <summary>

@@ -263,6 +263,7 @@ internal sealed class ReplicaHost(
         slot.Leader = leader; // from now on it gets its ticks
         if (await loading.ElectAsync(leader) is { } refused)
         {
+            slot.NoteEnd(leader);
             (slot.Leader, slot.Activation) = (null, null);
             ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail);
             return (null, refused, leader.SuggestedLeader);
@@ -311,6 +312,7 @@ internal sealed class ReplicaHost(
         if (slot.Leader is not { } leader)
             return;
         local.Remove(leader);
+        slot.NoteEnd(leader);
         await Task.Run(async () => await leader.HandOverAsync(heir));
         slot.Leader = null;
         slot.Activation?.Deactivate(

@@ -5,12 +5,15 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>The place of a voting replica, and of the leader on it.</summary>
 internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) : FamilySlot(range, node, life)
 {
+    private volatile Unfinished? _unfinished;
+
     /// <summary>In memory; null when it is not.</summary>
     public volatile ReplicaAcceptor? Acceptor;
 
@@ -43,6 +46,13 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     public override ILoggedReplica? Logged => Replica;
 
     /// <summary>
+    /// The voters that lacked records when the last leader of the range ended, if that was on this node. Replicas that
+    /// are out of memory tell no position, so nobody else knows. Null for none.
+    /// </summary>
+    public ReplicaDescriptor[]? LeftBehind =>
+        _unfinished is { } unfinished && !(Acceptor?.LastEpoch > unfinished.Epoch) ? unfinished.Voters : null;
+
+    /// <summary>
     /// A leader is idle when nobody asks it anything and it fills no replica; a follower when its leader has stopped
     /// and falls silent.
     /// </summary>
@@ -51,14 +61,36 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
         : TimeSpan.Zero;
 
+    /// <summary>Notes whom a leader that ends leaves behind. In the turn.</summary>
+    public void NoteEnd(RangeLeader leader)
+    {
+        if (leader.Epoch == Epoch.Zero)
+            return;
+        ReplicaDescriptor[] lacking =
+        [
+            .. leader
+                .Followers.Where(follower =>
+                    follower.Progress is FollowerProgress.CatchingUp or FollowerProgress.Behind
+                )
+                .Select(follower => follower.Replica)
+                .Intersect(leader.Configuration.Members),
+        ];
+        _unfinished = lacking is [] ? null : new Unfinished(leader.Epoch, lacking);
+    }
+
     public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
     {
+        if (LeftBehind is { } behind)
+            idle = idle with { FollowersBehind = Array.ConvertAll(behind, voter => voter.Id) };
         if (Acceptor is not { } acceptor)
             return idle;
         var replica = acceptor.Replica;
         var figures = replica.GetFigures();
         var leader = Leader is { IsStopped: false } serving ? serving : null;
         var heat = leader?.Heat;
+        var epoch = leader?.Epoch;
+        var followers =
+            epoch > Epoch.Zero ? leader!.Followers.ToLookup(each => each.Progress, each => each.Replica.Id) : null;
         return idle with
         {
             State = figures.Status switch
@@ -69,7 +101,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
                 _ => ReplicaState.Member,
             },
             Role = leader is null ? ReplicaRole.Follower : ReplicaRole.Leader,
-            Epoch = leader?.Epoch ?? replica.Promise.PromisedEpoch,
+            Epoch = epoch ?? replica.Promise.PromisedEpoch,
             Lsn = figures.LastLsn,
             Detail = figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusDetail,
             Keys = figures.Keys,
@@ -82,13 +114,19 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             HotKeyShare = heat?.Share ?? 0,
             Undecided = leader?.FindUndecided(),
             Configuration = acceptor.Configuration,
+            CurrentFollowers = followers?[FollowerProgress.Current].ToArray(),
+            FollowersBehind = followers?[FollowerProgress.Behind].ToArray() ?? idle.FollowersBehind,
         };
     }
 
     public override Task CloseAsync()
     {
         var acceptor = Acceptor!;
+        if (LeftBehind is null)
+            _unfinished = null; // only the open log tells that a later leader has taken over
         Acceptor = null;
         return Task.Run(acceptor.Dispose);
     }
+
+    private sealed record Unfinished(Epoch Epoch, ReplicaDescriptor[] Voters);
 }

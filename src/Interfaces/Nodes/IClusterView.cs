@@ -84,6 +84,20 @@ public interface IClusterView
     Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
         GetReadinessAsync(cancellationToken);
 
+    /// <summary>
+    /// Null when any one node may stop now: all nodes are up, and every range has its voters, which work and keep up.
+    /// Else the first thing that is missing.
+    /// </summary>
+    Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<string?>("this view cannot tell");
+
+    /// <summary>
+    /// Null from the moment in which this node's voters first had their data. Until then it names one that other nodes
+    /// must still fill.
+    /// </summary>
+    Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<string?>("this view cannot tell");
+
     /// <summary>Completes when the node is ready for the first time.</summary>
     Task WaitUntilReadyAsync(CancellationToken cancellationToken);
 }

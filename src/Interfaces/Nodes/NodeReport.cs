@@ -80,6 +80,20 @@ public sealed record ReplicaReport
     /// <summary>From the leader: see <see cref="RangeStatus.Undecided"/>.</summary>
     [Id(20)]
     public UndecidedTransaction[]? Undecided { get; init; }
+
+    /// <summary>
+    /// From the leader: the replicas that answer and keep up. Null from all others, and from a leader of
+    /// <c>5468e57a</c>.
+    /// </summary>
+    [Id(30)]
+    public Guid[]? CurrentFollowers { get; init; }
+
+    /// <summary>
+    /// The replicas that are <see cref="ReplicaState.Behind"/>: from the leader, or from the last one while the range
+    /// has none. Null from all others.
+    /// </summary>
+    [Id(31)]
+    public Guid[]? FollowersBehind { get; init; }
 }
 
 /// <summary>The replicas of a node.</summary>

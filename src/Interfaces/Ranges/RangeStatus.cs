@@ -97,6 +97,13 @@ public sealed record RangeStatus
     public bool HasFewReplicas { get; init; }
 
     /// <summary>
+    /// Whether it has fewer than three replicas, though its region has the nodes and its keyspace does not ask for so
+    /// few. The ranges of a new database begin so.
+    /// </summary>
+    [Id(13)]
+    public bool LacksReplicas { get; init; }
+
+    /// <summary>
     /// The oldest transactions that have been prepared for more than a second; null if there are none.
     /// </summary>
     [Id(20)]

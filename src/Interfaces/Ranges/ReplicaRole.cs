@@ -33,4 +33,10 @@ public enum ReplicaState : byte
 
     /// <summary>Its node did not answer.</summary>
     Unreachable,
+
+    /// <summary>
+    /// Works, but lacks so much of the leader's log that it cannot help to commit. Only in the status of a range: a
+    /// replica does not report it of itself.
+    /// </summary>
+    Behind,
 }

@@ -8,12 +8,13 @@ using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 namespace GrainDb.Silo.Health;
 
 /// <summary>
-/// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>. If the answer is no, it is a problem document
-/// <c>unavailable</c> with the reason.
+/// <c>/health/live</c>, <c>/health/ready</c>, <c>/health/startup</c>, <c>/health/may-stop</c>. If the answer is no, it
+/// is a problem document <c>unavailable</c> with the reason.
 /// </summary>
 public static class HealthEndpoints
 {
     private const string Disk = "disk";
+    private const string Replicas = "replicas";
 
     public static void MapHealth(this IEndpointRouteBuilder routes)
     {
@@ -43,6 +44,15 @@ public static class HealthEndpoints
             .WithSummary("Check startup")
             .WithDescription("Succeeds once all nodes of this process have been ready.")
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+        health
+            .MapGet("/may-stop", MayStopAsync)
+            .WithName("GetMayStop")
+            .WithSummary("Check whether a node may stop")
+            .WithDescription(
+                "Succeeds when any one node of the cluster may stop: this process is ready, all nodes are up, and "
+                    + "every range has its voters, which work and keep up. Wait for it between two restarts."
+            )
+            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
     }
 
     /// <summary>The answer of a probe that succeeds while no node runs; null for all other paths.</summary>
@@ -57,20 +67,36 @@ public static class HealthEndpoints
         NodeReadiness readiness,
         [Description("With `disk`, a node is ready too if it only serves reads because its disk is full.")]
             string? exclude,
+        [Description("With `replicas`, a node that has started is not ready before its replicas have caught up once.")]
+            string? include,
         CancellationToken cancellationToken
     )
     {
-        if (exclude is not (null or Disk))
-            throw new GrainDbException(
+        var readsSuffice = IsGiven(nameof(exclude), exclude, Disk);
+        var needsReplicas = IsGiven(nameof(include), include, Replicas);
+        var reason = await readiness.AskAsync(readsSuffice, cancellationToken);
+        if (reason is null && needsReplicas)
+            reason = await readiness.WhyNotCaughtUpAsync(cancellationToken);
+        return reason is null ? TypedResults.Ok(new HealthStatus("ready")) : throw NotYet(reason);
+    }
+
+    private static async Task<Ok<HealthStatus>> MayStopAsync(
+        NodeReadiness readiness,
+        CancellationToken cancellationToken
+    ) =>
+        await readiness.WhyNoNodeMayStopAsync(cancellationToken) is { } reason
+            ? throw NotYet(reason)
+            : TypedResults.Ok(new HealthStatus("mayStop"));
+
+    private static bool IsGiven(string parameter, string? value, string allowed) =>
+        value is null || value == allowed
+            ? value is not null
+            : throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.InvalidRequest,
-                    $"The query parameter 'exclude' must be '{Disk}' or absent."
+                    $"The query parameter '{parameter}' must be '{allowed}' or absent."
                 )
             );
-        return await readiness.AskAsync(readsSuffice: exclude == Disk, cancellationToken) is { } reason
-            ? throw NotYet(reason)
-            : TypedResults.Ok(new HealthStatus("ready"));
-    }
 
     private static Ok<HealthStatus> Startup(NodeReadiness readiness) =>
         readiness.Started
@@ -82,5 +108,5 @@ public static class HealthEndpoints
 }
 
 /// <summary>Answer of the health routes.</summary>
-/// <param name="Status"><c>live</c>, <c>ready</c> or <c>started</c>.</param>
+/// <param name="Status"><c>live</c>, <c>ready</c>, <c>started</c> or <c>mayStop</c>.</param>
 public sealed record HealthStatus(string Status);

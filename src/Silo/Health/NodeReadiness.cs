@@ -11,6 +11,9 @@ public sealed class NodeReadiness
     /// <summary>A node that does not answer within this time is not ready.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>For a question that a node must pass on to all others.</summary>
+    private static readonly TimeSpan ClusterTimeout = TimeSpan.FromSeconds(10);
+
     private volatile (string Name, IServiceProvider Services)[] _nodes = [];
     private volatile bool _draining;
     private volatile bool _started;
@@ -30,26 +33,44 @@ public sealed class NodeReadiness
     /// <summary>Null when all nodes of this process are ready; else why not.</summary>
     /// <param name="readsSuffice">Whether a node is ready too if it only serves reads because its disk is full.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
-    public async Task<string?> AskAsync(bool readsSuffice, CancellationToken cancellationToken)
+    public Task<string?> AskAsync(bool readsSuffice, CancellationToken cancellationToken) =>
+        AskEachAsync((view, token) => view.GetReadinessAsync(readsSuffice, token), cancellationToken);
+
+    /// <summary>Null once all replicas of this process have had their data; else what is missing.</summary>
+    public Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
+        AskEachAsync((view, token) => view.WhyNotCaughtUpAsync(token), cancellationToken);
+
+    /// <summary>Null when this process is ready, and any one node of the cluster may stop; else why not.</summary>
+    public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken)
+    {
+        if (await AskAsync(readsSuffice: false, cancellationToken) is { } reason)
+            return reason;
+        return MembersOf(_nodes).Select(node => node.Services).FirstOrDefault() is { } services
+            ? await AskAsync(
+                services,
+                (view, token) => view.WhyNoNodeMayStopAsync(token),
+                ClusterTimeout,
+                cancellationToken
+            )
+            : "no node runs in this process";
+    }
+
+    /// <summary>A node that was removed from a cluster in one process has left it to the others.</summary>
+    private static IEnumerable<(string Name, IServiceProvider Services)> MembersOf(
+        (string Name, IServiceProvider Services)[] nodes
+    ) => nodes.Where(node => nodes.Length == 1 || !node.Services.GetRequiredService<IClusterTopology>().IsRemoved);
+
+    private async Task<string?> AskEachAsync(
+        Func<IClusterView, CancellationToken, Task<string?>> ask,
+        CancellationToken cancellationToken
+    )
     {
         var nodes = _nodes;
-
-        // A node that was removed from a cluster in one process has left it to the others.
-        foreach (
-            var (name, services) in nodes.Where(node =>
-                nodes.Length == 1 || !node.Services.GetRequiredService<IClusterTopology>().IsRemoved
-            )
-        )
+        foreach (var (name, services) in MembersOf(nodes))
         {
             if (_draining)
                 return "shutting down";
-            if (
-                await AskAsync(
-                    token => services.GetRequiredService<IClusterView>().GetReadinessAsync(readsSuffice, token),
-                    cancellationToken
-                ) is
-                { } reason
-            )
+            if (await AskAsync(services, ask, Patience, cancellationToken) is { } reason)
                 return nodes.Length == 1 ? reason : $"{name}: {reason}";
         }
 
@@ -57,19 +78,21 @@ public sealed class NodeReadiness
     }
 
     private static async Task<string?> AskAsync(
-        Func<CancellationToken, Task<string?>> ask,
+        IServiceProvider services,
+        Func<IClusterView, CancellationToken, Task<string?>> ask,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(Patience);
+        patience.CancelAfter(timeout);
         try
         {
-            return await ask(patience.Token).WaitAsync(patience.Token);
+            return await ask(services.GetRequiredService<IClusterView>(), patience.Token).WaitAsync(patience.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"no answer within {Patience.TotalSeconds} s";
+            return $"no answer within {timeout.TotalSeconds} s";
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {

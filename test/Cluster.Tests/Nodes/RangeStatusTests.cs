@@ -1,4 +1,6 @@
+using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Grains.Nodes;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -63,6 +65,125 @@ public sealed class RangeStatusTests
         );
     }
 
+    [Fact]
+    public void A_follower_that_its_leader_calls_behind_is_unhealthy_and_keeps_nodes_from_stopping()
+    {
+        Said[] said = [Leader(current: [1], behind: [2]), Report("n2", 5, 30, null), Report("n3", 5, 7, null)];
+
+        Assert.Equal([ReplicaState.Member, ReplicaState.Member, ReplicaState.Behind], StatesOf(said));
+        Assert.True(RangeStatusBuilder.IsUnhealthy(Build(said)));
+        Assert.Contains("on node n3", MissingCopies.Find(Build(said), ReportsOf(said)), StringComparison.Ordinal);
+        Assert.NotNull(MissingCopies.FindOn("n3", Build(said), ReportsOf(said)));
+        Assert.Null(MissingCopies.FindOn("n2", Build(said), ReportsOf(said)));
+    }
+
+    [Fact]
+    public void A_candidate_does_not_hide_what_the_leader_knows()
+    {
+        Said[] said =
+        [
+            Report("n1", epoch: 0, lsn: 7, null, leads: true),
+            Report("n2", 5, 42, null, leads: true)
+                .With(report => report with { CurrentFollowers = [], FollowersBehind = [Ids[0].Id] }),
+        ];
+
+        Assert.Equal("n2", Build(said).Leader);
+        Assert.Equal([ReplicaState.Behind, ReplicaState.Member, ReplicaState.Unreachable], StatesOf(said));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Lag_alone_is_healthy_but_a_node_may_stop_only_if_the_leader_confirms_all_followers(bool confirms)
+    {
+        Said[] said =
+        [
+            Leader(confirms ? [1, 2] : [1], behind: []),
+            Report("n2", 5, 30, null),
+            Report("n3", 5, 30, null),
+        ];
+
+        Assert.False(RangeStatusBuilder.IsUnhealthy(Build(said)));
+        Assert.Equal(confirms, MissingCopies.Find(Build(said), ReportsOf(said)) is null);
+    }
+
+    [Fact]
+    public void The_last_leader_of_an_idle_range_tells_who_is_behind()
+    {
+        Said[] said = [.. Ids.Select(replica => Report(replica.Node, 0, 0, null, ReplicaState.Idle))];
+        Assert.Null(MissingCopies.Find(Build(said), ReportsOf(said)));
+
+        said[0] = said[0].With(report => report with { FollowersBehind = [Ids[2].Id] });
+
+        Assert.Equal([ReplicaState.Idle, ReplicaState.Idle, ReplicaState.Behind], StatesOf(said));
+    }
+
+    [Fact]
+    public void Under_a_leader_of_the_last_release_a_follower_is_behind_if_it_lacks_records_and_its_state_is_old()
+    {
+        Assert.Equal(
+            [ReplicaState.Member, ReplicaState.Member, ReplicaState.Behind],
+            StatesOf(
+                At(60_000, Report("n1", 5, 42, null, leads: true)),
+                At(59_000, Report("n2", 5, 30, null)),
+                At(50_000, Report("n3", 5, 30, null))
+            )
+        );
+
+        static Said At(long milliseconds, Said said) =>
+            said.With(report => report with { Snapshot = Timestamp.FromParts(milliseconds, 0) });
+    }
+
+    [Theory]
+    [InlineData(ReplicaState.Broken, ReplicaState.Idle, true)]
+    [InlineData(ReplicaState.Broken, ReplicaState.Broken, false)] // nobody can fill it
+    [InlineData(ReplicaState.ReadOnly, ReplicaState.Idle, false)]
+    public void A_node_waits_for_its_replica_only_if_others_can_fill_it(
+        ReplicaState own,
+        ReplicaState other,
+        bool waits
+    )
+    {
+        Said[] said =
+        [
+            Report("n1", 0, 0, null, own),
+            Report("n2", 0, 0, null, other),
+            Report("n3", 0, 0, null, ReplicaState.Idle),
+        ];
+
+        Assert.Equal(waits, MissingCopies.FindOn("n1", Build(said), ReportsOf(said)) is not null);
+    }
+
+    [Fact]
+    public void A_range_with_one_replica_is_unhealthy_once_there_are_three_nodes()
+    {
+        var catalog = new RegionCatalog(nodes: 1, "eu");
+        var range = catalog.Snapshot.Ranges.Single();
+        var reports = ReportsOf([
+            new Said("eu1", new ReplicaReport { Range = range.Id, Replica = range.Replicas[0].Id }),
+        ]);
+        RangeStatus Status() => RangeStatusBuilder.BuildAll(catalog.Snapshot, [range], reports).Single();
+        Assert.Null(MissingCopies.Find(Status(), reports));
+
+        catalog.Join("eu", nodes: 3);
+
+        Assert.True(RangeStatusBuilder.IsUnhealthy(Status()));
+        Assert.NotNull(MissingCopies.Find(Status(), reports));
+    }
+
+    private static Said Leader(int[] current, int[] behind) =>
+        Report("n1", epoch: 5, lsn: 42, null, leads: true)
+            .With(report =>
+                report with
+                {
+                    CurrentFollowers = [.. current.Select(place => Ids[place].Id)],
+                    FollowersBehind = [.. behind.Select(place => Ids[place].Id)],
+                }
+            );
+
+    private static IEnumerable<ReplicaState> StatesOf(params Said[] said) =>
+        Build(said).Replicas.Select(replica => replica.State);
+
     private static Said Report(
         string node,
         ulong epoch,
@@ -88,11 +209,13 @@ public sealed class RangeStatusTests
 
     /// <summary>Nodes that say nothing are silent.</summary>
     private static RangeStatus Build(params Said[] said) =>
-        RangeStatusBuilder.Build(
-            Descriptor,
-            KeyspaceFamily.Strong,
-            said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report]))
-        );
+        RangeStatusBuilder.Build(Descriptor, KeyspaceFamily.Strong, ReportsOf(said));
 
-    private sealed record Said(string Node, ReplicaReport Report);
+    private static Dictionary<string, NodeReport?> ReportsOf(Said[] said) =>
+        said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report]));
+
+    private sealed record Said(string Node, ReplicaReport Report)
+    {
+        public Said With(Func<ReplicaReport, ReplicaReport> change) => this with { Report = change(Report) };
+    }
 }

@@ -36,6 +36,10 @@ export function logicCases() {
             'unavailable',
         );
         assert.equal(healthOf({ replicas: [replicas[2]] }), 'unknown');
+        const inStates = (...states) => states.map((state, node) => ({ node, state }));
+        assert.equal(healthOf({ replicas: inStates('member', 'member', 'behind') }), 'under-replicated');
+        assert.equal(healthOf({ replicas: inStates('member', 'unreachable', 'behind') }), 'unavailable');
+        assert.equal(healthOf({ replicas: inStates('member'), lacksReplicas: true }), 'under-replicated');
     });
 
     test('the verdict is good only if every source has answered', () => {

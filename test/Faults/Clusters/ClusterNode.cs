@@ -109,6 +109,10 @@ internal sealed class ClusterNode : IAsyncDisposable
     public Task ReadyAsync(CancellationToken cancellationToken) =>
         Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);
 
+    /// <summary>Waits as an operator does between two restarts.</summary>
+    public Task MayStopAsync(CancellationToken cancellationToken) =>
+        Process.AnswersAsync($"{Url}/health/may-stop", HttpStatusCode.OK, cancellationToken);
+
     /// <summary>SIGKILL; the process is gone when this returns.</summary>
     public async Task KillAsync(CancellationToken cancellationToken)
     {

@@ -37,8 +37,7 @@ public sealed class StoppedNodesTests
         Assert.Equal(0, exitCode);
         Promised.Within(GoneWithin + run.StalledSince(since), took, $"stopping {node.Name}");
         node.Start();
-        await node.ReadyAsync(cancellationToken);
-        await run.WholeAgainAsync($"{node.Name} restarted");
+        await node.MayStopAsync(cancellationToken);
         return (since, since + took);
     }
 }

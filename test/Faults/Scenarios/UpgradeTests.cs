@@ -118,6 +118,7 @@ public sealed class UpgradeTests
     {
         node.Program = GrainDbProcess.Binary;
         var stop = await StoppedNodesTests.RestartAsync(run, node);
+        await run.WholeAgainAsync($"{node.Name} restarted");
         await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
         return stop;
     }

@@ -131,6 +131,7 @@ public sealed class RoleTests(ClosedServer server)
                 "GET /docs/",
                 "GET /docs/scalar.js",
                 "GET /health/live",
+                "GET /health/may-stop",
                 "GET /health/ready",
                 "GET /health/startup",
                 "GET /openapi/v1.json",

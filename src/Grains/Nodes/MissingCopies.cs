@@ -1,0 +1,56 @@
+using GrainDb.Engine.Replication;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Grains.Nodes;
+
+/// <summary>
+/// Finds voters on which a majority cannot rely. It is stricter than the status of a range, because somebody will stop
+/// a node on its word: a voter must be known to keep up.
+/// </summary>
+internal static class MissingCopies
+{
+    /// <summary>Why the range may lose its majority, or have to wait, if one node stops; null if it does not.</summary>
+    public static string? Find(RangeStatus status, IReadOnlyDictionary<string, NodeReport?> reports) =>
+        status.LacksReplicas
+            ? $"{NameOf(status)} has not got all its replicas yet"
+            : Problems(status, new RangeReports(status.Descriptor, reports))
+                .Select(found => found.Text)
+                .FirstOrDefault();
+
+    /// <summary>
+    /// Why a node's voter must still be filled; null if it need not, or if nobody could do it. Waiting would not help
+    /// then, nor does it with a full disk.
+    /// </summary>
+    public static string? FindOn(string node, RangeStatus status, IReadOnlyDictionary<string, NodeReport?> reports)
+    {
+        var together = new RangeReports(status.Descriptor, reports);
+        var (voter, text) = Problems(status, together).FirstOrDefault(found => found.Voter.Node == node);
+        var others = VotersOf(status).Count(other => other.Node != node && RangeStatusBuilder.Works(other));
+        return voter?.State switch
+        {
+            null or ReplicaState.ReadOnly => null,
+            ReplicaState.Behind => text,
+            _ => together.IsLed || others * 2 > together.Voters.Count ? text : null,
+        };
+    }
+
+    private static IEnumerable<(ReplicaStatus Voter, string Text)> Problems(RangeStatus status, RangeReports together)
+    {
+        foreach (var (voter, (_, report)) in VotersOf(status).Zip(together.Voters))
+        {
+            var problem =
+                !RangeStatusBuilder.Works(voter) ? voter.Detail ?? $"it is {voter.State}"
+                : together.ProgressOf(report!) != FollowerProgress.Current ? "no leader has confirmed that it keeps up"
+                : null;
+            if (problem is not null)
+                yield return (voter, $"the replica of {NameOf(status)} on node {voter.Node}: {problem}");
+        }
+    }
+
+    private static IEnumerable<ReplicaStatus> VotersOf(RangeStatus status) =>
+        status.Replicas.Where(replica => replica.Role != ReplicaRole.Reader);
+
+    private static string NameOf(RangeStatus status) =>
+        $"range {status.Descriptor.Id} of keyspace '{status.Descriptor.Keyspace}'";
+}

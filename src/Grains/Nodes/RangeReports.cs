@@ -1,0 +1,51 @@
+using GrainDb.Engine.Replication;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Grains.Nodes;
+
+/// <summary>What the reports of a range's voters say together: who leads, and who keeps up.</summary>
+internal sealed class RangeReports(RangeDescriptor range, IReadOnlyDictionary<string, NodeReport?> reports)
+{
+    /// <summary>The voters in the range's order. The report is null if the node did not answer.</summary>
+    public List<(ReplicaDescriptor Replica, ReplicaReport? Report)> Voters { get; } =
+    [.. range.Replicas.Select(replica => (replica, RangeStatusBuilder.Find(reports, replica, range.Id)))];
+
+    /// <summary>The leader of the newest epoch, else a candidate, which has no epoch yet; else the default.</summary>
+    public (ReplicaDescriptor? Replica, ReplicaReport? Report) Leader =>
+        Voters
+            .Where(voter => voter.Report is { Role: ReplicaRole.Leader })
+            .OrderByDescending(voter => voter.Report!.Epoch)
+            .FirstOrDefault();
+
+    /// <summary>Whether a leader was elected.</summary>
+    public bool IsLed => Leader.Report?.Epoch > Epoch.Zero;
+
+    /// <summary>
+    /// How well a voter or reader keeps up. The replicas of an idle range are current unless its last leader knows
+    /// better.
+    /// </summary>
+    public FollowerProgress ProgressOf(ReplicaReport replica)
+    {
+        var (id, leader) = (replica.Replica, Leader.Report);
+        if (leader is null || leader.Epoch == Epoch.Zero)
+            return Voters.Exists(voter => voter.Report?.FollowersBehind?.Contains(id) == true) ? FollowerProgress.Behind
+                : leader is null ? FollowerProgress.Current
+                : FollowerProgress.CatchingUp;
+        if (id == leader.Replica)
+            return FollowerProgress.Current;
+        if (leader.CurrentFollowers is null)
+            return IsBehindOlderLeader(replica, leader) ? FollowerProgress.Behind : FollowerProgress.Current;
+        return leader.CurrentFollowers.Contains(id) ? FollowerProgress.Current
+            : leader.FollowersBehind?.Contains(id) == true ? FollowerProgress.Behind
+            : FollowerProgress.CatchingUp;
+    }
+
+    /// <summary>
+    /// A leader of <c>5468e57a</c> does not judge its followers. The reports are from different moments, so missing
+    /// records alone say nothing under load.
+    /// </summary>
+    private static bool IsBehindOlderLeader(ReplicaReport replica, ReplicaReport leader) =>
+        replica.Lsn < leader.Applied && replica.Snapshot.Add(ReplicationOptions.Default.BehindAfter) < leader.Snapshot;
+}
