@@ -129,9 +129,14 @@ internal sealed class RangeState
             cancellationToken.ThrowIfCancellationRequested();
             block.ResetWrittenCount();
             lock (gate)
-                more = IsTorn
-                    ? throw OutOfMemory.NewException()
-                    : Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
+            {
+#pragma warning disable MA0012 // callers must treat it like the failed allocation that tore the state
+                if (IsTorn)
+                    throw OutOfMemory.NewException();
+#pragma warning restore MA0012
+                more = Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
+            }
+
             into(block.WrittenSpan);
         } while (more);
         foreach (var transactionBlock in checkpoint.Transactions.Blocks(maxBlockBytes))
