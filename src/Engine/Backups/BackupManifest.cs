@@ -31,7 +31,7 @@ public sealed record BackupLink(string Name, Guid Id);
 /// <summary>One keyspace in a backup.</summary>
 /// <param name="Keyspace">Its configuration.</param>
 /// <param name="Incarnation">
-/// Tells its history from others under its name: of earlier keyspaces, and from before a forced failover.
+/// The id of its first range, which no other keyspace has or had. A restore finds the continued part by it alone.
 /// </param>
 /// <param name="Starts">The first routing key of each range.</param>
 /// <param name="IsIncremental">Whether it has only the versions above the timestamp of the previous backup.</param>

@@ -31,6 +31,26 @@ internal sealed class BackupSteps(
             )
             .Select(row => row.Keyspace.Name);
 
+    /// <summary>Describes a keyspace for the manifest.</summary>
+    public static BackupPart PartOf(KeyspaceMap map, bool isIncremental, Timestamp historyFrom, BackupExtent blocks) =>
+        new(
+            map.Keyspace,
+            map.Ranges[0].Id.Value,
+            [.. map.Ranges.Select(range => range.Start)],
+            isIncremental,
+            historyFrom,
+            blocks
+        )
+        {
+            Lost = [.. LostOf(map)],
+        };
+
+    /// <summary>The keyspace's part; null if there is none, or if a forced failover took writes back since.</summary>
+    public static BackupPart? FindContinued(IEnumerable<BackupPart> parts, KeyspaceMap map) =>
+        parts.FirstOrDefault(part =>
+            part.Incarnation == map.Ranges[0].Id.Value && part.Lost.SequenceEqual(LostOf(map))
+        );
+
     /// <exception cref="GrainDbException">The request must not leave these keyspaces out.</exception>
     public void CheckLeaveOut()
     {
@@ -104,14 +124,13 @@ internal sealed class BackupSteps(
 
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
-        var incarnation = map.HistoryId;
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         if (
             hasHistory
-            && previous?.Parts.FirstOrDefault(part => part.Incarnation == incarnation) is { } earlier
+            && FindContinued(previous?.Parts ?? [], map) is { } earlier
             && await TrySaveChangesAsync(run, writer, map)
         )
-            return Part(isIncremental: true, earlier.HistoryFrom);
+            return PartOf(map, isIncremental: true, earlier.HistoryFrom, writer.EndPart());
         var from = hasHistory ? Timestamp.Zero : at;
         await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
         {
@@ -120,21 +139,11 @@ internal sealed class BackupSteps(
             await run.PassAsync(page.Versions.Length);
         }
 
-        return Part(isIncremental: false, from);
-
-        BackupPart Part(bool isIncremental, Timestamp historyFrom) =>
-            new(
-                map.Keyspace,
-                incarnation,
-                [.. map.Ranges.Select(range => range.Start)],
-                isIncremental,
-                historyFrom,
-                writer.EndPart()
-            )
-            {
-                Lost = [.. map.Failovers.Select(failover => new LostInterval(failover.UpTo, failover.SwitchedAt))],
-            };
+        return PartOf(map, isIncremental: false, from, writer.EndPart());
     }
+
+    private static IEnumerable<LostInterval> LostOf(KeyspaceMap map) =>
+        map.Failovers.Select(failover => new LostInterval(failover.UpTo, failover.SwitchedAt));
 
     /// <returns>
     /// False if a range may have collected tombstones that the previous backup lacks. Their keys would come back.

@@ -31,7 +31,7 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     /// <summary>
     /// Identifies its history among all that keyspaces of its name have had. Its first range works as an id: range ids
     /// are never used again, and a split leaves the lower part its id. A forced failover takes writes back, whichever
-    /// ranges it replaces, so its timestamp is the id from then on.
+    /// ranges it replaces, so its timestamp is the id from then on. All keyspaces of one failover share that id.
     /// </summary>
     public long HistoryId => Failovers is [.., var last] ? (long)last.SwitchedAt.Value : _ranges[0].Id.Value;
 

@@ -166,6 +166,7 @@ public sealed class ForcedFailoverTests
             """{"regions":{"home":"us","rules":[{"prefix":"eu/","home":"eu","readers":["us"]}]}}"""
         );
         await cluster.UntilAsync(() => Task.FromResult(RangesOf(us, "shop")[1].Readers is [_]));
+        var saved = await cluster.PutAsync(1, "bank", "bob", "5");
         var kept = await cluster.PutAsync(1, "shop", "eu/ada", "100");
         await UntilReadersHaveAsync(cluster, us, kept.Version);
         var upTo = TimestampOf((await PreviewAsync(cluster, us)).GetProperty("acceptLossAfter").GetString()!);
@@ -183,6 +184,13 @@ public sealed class ForcedFailoverTests
             nodes.BeginAsync(new RestoreRequest("after", lost.Version, "shop", "never"))
         );
         Assert.Equal(ErrorCode.SnapshotTooOld, refusal.Failure.Code);
+
+        // Each keyspace of the failover continues its own part.
+        await nodes.BackUpAsync(new("later", Since: "after"));
+        await nodes.RestoreAsync(new("later", Keyspace: "shop", As: "shop2"));
+        await nodes.RestoreAsync(new("later", Keyspace: "bank", As: "bank2"));
+        Assert.Equal(kept.Version, (await cluster.GetAsync(1, "shop2", "eu/ada")).Version);
+        Assert.Equal(saved.Version, (await cluster.GetAsync(1, "bank2", "bob")).Version);
     }
 
     [LongFact]

@@ -1,4 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Backups;
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
@@ -226,6 +228,27 @@ public sealed class ForcedPlanTests
         );
         Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, shop.HistoryId)));
     }
+
+    [Fact]
+    public void A_backup_continues_only_the_same_keyspace_after_the_same_failovers()
+    {
+        var before = View.FindKeyspace("alone")!;
+        var row = View.KeyspaceRows.First(each => each.Keyspace.Name == "alone");
+        Switch();
+        var shop = View.FindKeyspace("shop")!;
+        // A second keyspace of this failover, which has kept its first range.
+        var other = new KeyspaceMap(row, before.Ranges) { Failovers = shop.Failovers };
+        BackupPart[] parts = [PartOf(shop), PartOf(other)];
+
+        Assert.NotEqual(parts[0].Incarnation, parts[1].Incarnation);
+        Assert.Same(parts[0], BackupSteps.FindContinued(parts, shop));
+        Assert.Same(parts[1], BackupSteps.FindContinued(parts, other));
+        Assert.Null(BackupSteps.FindContinued([parts[0]], other));
+        Assert.Null(BackupSteps.FindContinued([PartOf(before)], other));
+    }
+
+    private static BackupPart PartOf(KeyspaceMap map) =>
+        BackupSteps.PartOf(map, isIncremental: false, Timestamp.Zero, new BackupExtent(0, 0, ""));
 
     private static ReplicaDescriptor[] On(params string[] nodes) =>
         Array.ConvertAll(nodes, node => new ReplicaDescriptor(node, Guid.NewGuid()));
