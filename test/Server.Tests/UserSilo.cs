@@ -47,7 +47,13 @@ public sealed class UserSilo : IAsyncLifetime
                     new IPEndPoint(IPAddress.Loopback, (Primary ?? this).Port)
                 )
                 .ConfigureServices(services =>
-                    services.AddSingleton<IFatalErrorHandler>(FatalErrors).AddSingleton<SavedGrains>()
+                    services
+                        .AddSingleton<IFatalErrorHandler>(FatalErrors)
+                        .AddSingleton<SavedGrains>()
+                        .AddSingleton<LongCall>()
+                        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+                            provider.GetRequiredService<LongCall>()
+                        )
                 )
                 .AddGrainDb(options =>
                 {

@@ -3,6 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 
 namespace GrainDb.Server.Hosting;
@@ -12,7 +14,7 @@ namespace GrainDb.Server.Hosting;
 /// <see cref="IGrainBase.OnDeactivateAsync"/>. Orleans would deactivate them together with the node's own grains, and
 /// would activate none of those for a write.
 /// </summary>
-internal sealed class UserGrains(GrainClassMap classes)
+internal sealed class UserGrains(GrainClassMap classes, IOptions<HostOptions> host, TimeProvider time)
     : IConfigureGrainContextProvider,
         ILifecycleParticipant<ISiloLifecycle>
 {
@@ -46,18 +48,24 @@ internal sealed class UserGrains(GrainClassMap classes)
     /// <summary>The user's grains may need those of Orleans too, for example for streams.</summary>
     private static bool IsInfrastructure(Type grainClass) =>
         grainClass.Assembly == typeof(GrainDbNode).Assembly
-        || grainClass.FullName!.StartsWith("Orleans.", StringComparison.Ordinal);
+        || grainClass.Assembly.IsDefined(typeof(FrameworkPartAttribute), inherit: false);
 
-    /// <summary>If the host's time runs out, the later stages must still run.</summary>
+    /// <summary>
+    /// Waits for at most half of the host's time: a grain is deactivated only after its running calls, and the later
+    /// stages need the rest to hand the ranges over. The grains keep the host's token, so that they may still finish.
+    /// </summary>
     private async Task StopAsync(CancellationToken cancellationToken)
     {
-        for (var round = 0; round < MaxRounds && !cancellationToken.IsCancellationRequested; round++)
+        var whole = host.Value.ShutdownTimeout;
+        using var half = new CancellationTokenSource(whole == Timeout.InfiniteTimeSpan ? whole : whole / 2, time);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, half.Token);
+        for (var round = 0; round < MaxRounds && !waiting.IsCancellationRequested; round++)
         {
             List<IGrainContext> grains = [.. _activations.All, .. _workerPools.All];
             foreach (var grain in grains)
                 grain.Deactivate(Stopping, cancellationToken);
             await Task.WhenAll(grains.Select(grain => grain.Deactivated))
-                .WaitAsync(cancellationToken)
+                .WaitAsync(waiting.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
