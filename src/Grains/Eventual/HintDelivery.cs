@@ -64,7 +64,7 @@ internal sealed class HintDelivery(
         if (hints.Store is not { } store)
         {
             if (IsTime(ref _opened, ReopenInterval))
-                hints.TryOpen();
+                await hints.TryOpenAsync();
             return;
         }
 

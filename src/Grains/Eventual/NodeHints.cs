@@ -33,16 +33,7 @@ internal sealed class NodeHints(
 
     /// <summary>Opens before the silo joins, closes after the grains are gone.</summary>
     public void Participate(ISiloLifecycle observer) =>
-        observer.Subscribe(
-            nameof(NodeHints),
-            NodeStage.Replicas,
-            _ =>
-            {
-                TryOpen();
-                return Task.CompletedTask;
-            },
-            _ => CloseAsync()
-        );
+        observer.Subscribe(nameof(NodeHints), NodeStage.Replicas, _ => TryOpenAsync(), _ => CloseAsync());
 
     public async Task<HintAnswer> StoreAsync(Hint hint)
     {
@@ -54,17 +45,20 @@ internal sealed class NodeHints(
     public Task<CloseHintsAnswer> CloseAsync(CloseHintsRequest request) =>
         Store?.CloseAsync(request) ?? Task.FromResult(new CloseHintsAnswer(IsClosed: false, 0));
 
-    /// <summary>Opens the log if it is not open, or again after memory ran out. Blocks.</summary>
-    public void TryOpen()
+    /// <summary>Opens the log if it is not open, or again after memory ran out. Blocks. One caller at a time.</summary>
+    public async Task TryOpenAsync()
     {
+        HintStore? broken = null;
         lock (_opening)
         {
-            if (_store is { IsOutOfMemory: true } broken)
-            {
-                _store = null;
-                broken.Dispose(); // a flush that is still under way only answers
-            }
+            if (_store is { IsOutOfMemory: true })
+                (broken, _store) = (_store, null);
+        }
 
+        if (broken is not null)
+            await broken.CloseAsync(); // a flush may still use its log
+        lock (_opening)
+        {
             if (_store is not null || _isStopped)
                 return;
             try
