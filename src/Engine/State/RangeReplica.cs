@@ -195,10 +195,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             }
 
             lock (Gate)
-            {
-                _state = state;
-                _unloaded = null;
-            }
+                TakeState(state);
 
             checkpoint.Dispose();
         }
@@ -280,8 +277,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             using var superseded = _unloaded;
             lock (Gate)
             {
-                _state = state;
-                _unloaded = null;
+                TakeState(state);
                 Configurations = ConfigurationsOf(checkpoint);
                 AppliedLsn = checkpoint?.Lsn ?? Lsn.Zero;
                 // Unknown: the checkpoint's timestamp may be above that of the next records.
@@ -289,6 +285,15 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 _lastChange = AppliedLsn;
             }
         }
+    }
+
+    /// <summary>The caller holds the gate. A state that was dropped while this one was read stays dropped.</summary>
+    private void TakeState(RangeState state)
+    {
+        if (_state == Dropped)
+            throw NotLoaded;
+        _state = state;
+        _unloaded = null;
     }
 
     /// <summary>Makes a promise durable. From now on lower epochs are refused.</summary>
@@ -346,7 +351,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             byte[] meta;
             lock (Gate)
             {
-                if (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint)
+                if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
                     return null;
                 state = _state;
                 start = AppliedLsn;

@@ -269,7 +269,16 @@ public sealed class HintStore : IDisposable
     {
         lock (_gate)
         {
-            batch.Apply();
+            try
+            {
+                batch.Apply();
+            }
+            catch (OutOfMemoryException)
+            {
+                _log.BreakOutOfMemory(); // before the gate opens, so that no checkpoint takes a part of the batch
+                throw;
+            }
+
             if (!batch.Records.IsEmpty)
                 _applied = batch.Records.Last;
         }

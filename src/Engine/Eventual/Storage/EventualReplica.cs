@@ -39,6 +39,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private readonly IdempotencyMemory<StoredRequest> _requests = new();
     private ReplicaStanding _standing;
     private Lsn _applied;
+    private bool _isTorn;
     private bool _disposed;
     private int _checkpointing;
 
@@ -226,12 +227,20 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 cancellationToken.ThrowIfCancellationRequested();
                 block.Clear();
                 lock (_gate)
+                {
+                    ThrowIfTorn();
                     more = EventualCheckpoint.WriteKeys(_store, ref cursor, block, CheckpointSliceBytes);
+                }
+
                 writer.WriteBlock(block.Written);
             } while (more);
             block.Clear();
             lock (_gate)
+            {
+                ThrowIfTorn();
                 EventualCheckpoint.WriteConflicts(_conflicts, block);
+            }
+
             writer.WriteBlock(block.Written);
             WriteRequests(writer, block, cancellationToken);
             writer.Commit();
@@ -269,7 +278,11 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     {
         List<StoredRequest> kept;
         lock (_gate)
+        {
+            ThrowIfTorn();
             kept = [.. _requests.Capture()];
+        }
+
         for (var done = 0; done < kept.Count; )
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -277,6 +290,13 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             done = EventualCheckpoint.WriteRequests(kept, done, block, CheckpointSliceBytes);
             writer.WriteBlock(block.Written);
         }
+    }
+
+    /// <summary>The caller holds the gate.</summary>
+    private void ThrowIfTorn()
+    {
+        if (_isTorn)
+            throw OutOfMemory.NewException();
     }
 
     private ReplicaBatch BeginBatch()
@@ -289,7 +309,18 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     {
         lock (_gate)
         {
-            batch.Apply(_conflicts, _requests);
+            try
+            {
+                batch.Apply(_conflicts, _requests);
+            }
+            catch (OutOfMemoryException)
+            {
+                // Before the gate opens, so that no reader and no checkpoint takes a part of the batch.
+                _isTorn = true;
+                _log.BreakOutOfMemory();
+                throw;
+            }
+
             _standing = batch.Standing;
             if (!batch.Records.IsEmpty)
                 _applied = batch.Records.Last;
