@@ -175,14 +175,19 @@ internal sealed class TransactionRun(FaultRun run, TransactionLoad load, FeedRea
             new ParallelOptions { MaxDegreeOfParallelism = Parallel, CancellationToken = cancellationToken },
             async (key, token) =>
             {
-                var history = await run.Cluster.Http.GetStringAsync(
-                    new Uri($"{run.Cluster.Nodes[0].Url}/v1/history/{TransactionLoad.Lists}/{key}"),
-                    token
-                );
-                foreach (
-                    var version in JsonDocument.Parse(history).RootElement.GetProperty("versions").EnumerateArray()
-                )
-                    there.Add((key, version.GetProperty("version").GetString()!));
+                var url = $"{run.Cluster.Nodes[0].Url}/v1/history/{TransactionLoad.Lists}/{key}";
+                var query = "";
+                do
+                {
+                    using var page = JsonDocument.Parse(
+                        await run.Cluster.Http.GetStringAsync(new Uri(url + query), token)
+                    );
+                    foreach (var version in page.RootElement.GetProperty("versions").EnumerateArray())
+                        there.Add((key, version.GetProperty("version").GetString()!));
+                    query = page.RootElement.TryGetProperty("cursor", out var cursor)
+                        ? $"?cursor={Uri.EscapeDataString(cursor.GetString()!)}"
+                        : "";
+                } while (query.Length > 0);
             }
         );
         Assert.Equal(changes.Count, changes.Distinct().Count());
