@@ -37,7 +37,11 @@ internal sealed partial class ClusterView
         var members = snapshot.Members.Select(row => row.Name).ToList();
         var reports = await CollectReportsAsync(members, CancellationToken.None);
         var statuses = RangeStatusBuilder.BuildAll(snapshot, snapshot.Ranges, reports).ToList();
-        var own = statuses.Select(status => MissingCopies.FindOn(node.Name, status, reports)).FirstOrDefault(IsFound);
+        var own = statuses
+            .Select(status =>
+                MissingCopies.FindOn(node.Name, status, reports) ?? MissingCopies.FindDoubtOn(node.Name, status, IsLive)
+            )
+            .FirstOrDefault(IsFound);
         if (own is null)
             _hasCaughtUp = true;
         return new CopyVerdicts(
@@ -51,6 +55,8 @@ internal sealed partial class ClusterView
                 .FirstOrDefault(IsFound),
             own
         );
+
+        bool IsLive(string name) => live.Find(name) is not null && live.UnreachableRegionOf(name) is null;
 
         static bool IsFound(string? problem) => problem is not null;
     }

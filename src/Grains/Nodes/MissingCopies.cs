@@ -1,4 +1,5 @@
 using GrainDb.Engine.Replication;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
@@ -34,6 +35,18 @@ internal static class MissingCopies
             _ => together.IsLed || others * 2 > together.Voters.Count ? text : null,
         };
     }
+
+    /// <summary>
+    /// Why it is unknown whether a node's voter must be filled; null if it is known. Only a leader knows who is behind,
+    /// so a range that looks idle may be led by a live node whose report is missing.
+    /// </summary>
+    public static string? FindDoubtOn(string node, RangeStatus status, Func<string, bool> isLive) =>
+        status is { Family: KeyspaceFamily.Strong, Leader: null }
+        && VotersOf(status).Any(voter => voter.Node == node)
+        && VotersOf(status).FirstOrDefault(voter => voter.State == ReplicaState.Unreachable && isLive(voter.Node))
+            is { } silent
+            ? $"node {silent.Node} does not answer, and may lead {NameOf(status)}"
+            : null;
 
     private static IEnumerable<(ReplicaStatus Voter, string Text)> Problems(RangeStatus status, RangeReports together)
     {

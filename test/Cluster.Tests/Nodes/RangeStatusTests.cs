@@ -155,6 +155,17 @@ public sealed class RangeStatusTests
     }
 
     [Fact]
+    public void A_node_is_not_known_to_have_caught_up_while_a_live_node_that_may_lead_is_silent()
+    {
+        Said[] followers = [Report("n2", 5, 42, null), Report("n3", 5, 7, null)];
+
+        Assert.NotNull(MissingCopies.FindDoubtOn("n3", Build(followers), isLive: _ => true));
+        Assert.Null(MissingCopies.FindDoubtOn("n3", Build(followers), isLive: name => name != "n1"));
+        Assert.Null(MissingCopies.FindDoubtOn("n4", Build(followers), isLive: _ => true));
+        Assert.Null(MissingCopies.FindDoubtOn("n3", Build(Leader([2], []), followers[1]), isLive: _ => true));
+    }
+
+    [Fact]
     public void A_range_with_one_replica_is_unhealthy_once_there_are_three_nodes()
     {
         var catalog = new RegionCatalog(nodes: 1, "eu");
