@@ -10,8 +10,11 @@ internal sealed partial class ClusterView
     public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
         (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
 
+    /// <summary>A full disk takes no snapshot, so waiting would only keep the node from serving reads.</summary>
     public async Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
-        _hasCaughtUp ? null : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNotCaughtUp;
+        _hasCaughtUp || storage.Room.WhyFull is not null
+            ? null
+            : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNotCaughtUp;
 
     /// <summary>
     /// Callers share a look that is under way: probes may need no key, and each look calls every node. It goes on when
