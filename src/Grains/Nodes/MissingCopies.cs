@@ -21,16 +21,23 @@ internal static class MissingCopies
 
     /// <summary>
     /// Why a node's voter must still be filled; null if it need not, or if nobody could do it. Waiting would not help
-    /// then, nor does it with a full disk.
+    /// then, nor does it with a full disk. A broken replica counts only if the node lacks it: one that is there may
+    /// never be rebuilt, and must not keep the node from serving all other ranges.
     /// </summary>
     public static string? FindOn(string node, RangeStatus status, IReadOnlyDictionary<string, NodeReport?> reports)
     {
         var together = new RangeReports(status.Descriptor, reports);
         var (voter, text) = Problems(status, together).FirstOrDefault(found => found.Voter.Node == node);
         var others = VotersOf(status).Count(other => other.Node != node && RangeStatusBuilder.Works(other));
-        return voter?.State switch
+        if (voter is null)
+            return null;
+        return voter.State switch
         {
-            null or ReplicaState.ReadOnly => null,
+            ReplicaState.ReadOnly => null,
+            ReplicaState.Broken
+                when reports[node]!.Replicas.Any(held =>
+                    held.Replica == voter.Id && held.Range == status.Descriptor.Id
+                ) => null,
             ReplicaState.Behind => text,
             _ => together.IsLed || others * 2 > together.Voters.Count ? text : null,
         };

@@ -135,18 +135,21 @@ public sealed class RangeStatusTests
     }
 
     [Theory]
-    [InlineData(ReplicaState.Broken, ReplicaState.Idle, true)]
-    [InlineData(ReplicaState.Broken, ReplicaState.Broken, false)] // nobody can fill it
+    [InlineData(null, ReplicaState.Idle, true)] // the node lacks it
+    [InlineData(null, ReplicaState.Broken, false)] // nobody can fill it
+    [InlineData(ReplicaState.Broken, ReplicaState.Idle, false)] // it may never be rebuilt
     [InlineData(ReplicaState.ReadOnly, ReplicaState.Idle, false)]
     public void A_node_waits_for_its_replica_only_if_others_can_fill_it(
-        ReplicaState own,
+        ReplicaState? own,
         ReplicaState other,
         bool waits
     )
     {
         Said[] said =
         [
-            Report("n1", 0, 0, null, own),
+            own is { } state
+                ? Report("n1", 0, 0, null, state)
+                : Report("n1", 0, 0, null).With(report => report with { Replica = Guid.Empty }),
             Report("n2", 0, 0, null, other),
             Report("n3", 0, 0, null, ReplicaState.Idle),
         ];
