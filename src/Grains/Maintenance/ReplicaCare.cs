@@ -48,14 +48,11 @@ internal sealed class ReplicaCare(
     /// <summary>How long the next node waits for the previous one to win its election.</summary>
     private static readonly TimeSpan TurnLength = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A voter that takes nothing, as on a full disk, must not keep its range in memory.</summary>
-    private static readonly TimeSpan PauseBetweenCatchUps = TimeSpan.FromSeconds(10);
-
     /// <summary>At most so many ranges are woken in one round for each reason, except for splits.</summary>
     private const int MaxWakesAtOnce = 16;
 
     private readonly ConcurrentDictionary<RangeId, long> _lastAttempt = new();
-    private readonly Dictionary<RangeId, long> _wokenForCatchUp = [];
+    private readonly CatchUpPauses _catchUps = new(time);
     private readonly ConcurrentDictionary<RangeId, Task> _repairs = new();
     private readonly ConcurrentDictionary<RangeId, bool> _silent = new();
     private long _lastSearch;
@@ -201,20 +198,18 @@ internal sealed class ReplicaCare(
             var range in lost.Select(range => range.Id)
                 .Take(MaxWakesAtOnce)
                 .Concat(split)
-                .Concat(TakeDueCatchUps(snapshot, now))
+                .Concat(TakeDueCatchUps(snapshot))
                 .Where(range => local.Find(range) is null && MayTry(range))
         )
             grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
     }
 
-    private List<RangeId> TakeDueCatchUps(MetaSnapshot snapshot, long now)
+    private List<RangeId> TakeDueCatchUps(MetaSnapshot snapshot)
     {
-        foreach (var (range, woken) in _wokenForCatchUp)
-        {
-            if (time.GetElapsedTime(woken, now) >= PauseBetweenCatchUps)
-                _wokenForCatchUp.Remove(range);
-        }
-
+        _catchUps.Review(
+            isLed: range => host.FindSlot(range)?.Leader is not null,
+            lacksRecords: range => host.FindSlot(range)?.LeftBehind is not null
+        );
         return
         [
             .. snapshot
@@ -222,7 +217,7 @@ internal sealed class ReplicaCare(
                 .Where(range =>
                     host.FindSlot(range) is { Leader: null, LeftBehind: { } behind }
                     && Array.Exists(behind, voter => live.Find(voter.Node) is not null)
-                    && _wokenForCatchUp.TryAdd(range, now)
+                    && _catchUps.TakeTurn(range, string.Join(' ', behind.Select(voter => live.Find(voter.Node))))
                 )
                 .Take(MaxWakesAtOnce),
         ];

@@ -1,0 +1,40 @@
+using GrainDb.Grains.Maintenance;
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.Time.Testing;
+
+namespace GrainDb.Cluster.Tests.Replication;
+
+public sealed class CatchUpPausesTests
+{
+    private static readonly RangeId Range = new(5);
+
+    [Fact]
+    public void A_voter_that_takes_nothing_gets_pauses_that_double_and_count_from_the_end_of_the_leader()
+    {
+        var time = new FakeTimeProvider();
+        var pauses = new CatchUpPauses(time);
+        Assert.True(pauses.TakeTurn(Range, "silo"));
+
+        foreach (var seconds in (int[])[10, 20, 40])
+        {
+            time.Advance(TimeSpan.FromMinutes(5));
+            pauses.Review(isLed: _ => true, lacksRecords: _ => false);
+            time.Advance(TimeSpan.FromSeconds(seconds - 1));
+            pauses.Review(isLed: _ => false, lacksRecords: _ => true);
+            Assert.False(pauses.TakeTurn(Range, "silo"));
+            time.Advance(TimeSpan.FromSeconds(1));
+            Assert.True(pauses.TakeTurn(Range, "silo"));
+        }
+    }
+
+    [Fact]
+    public void A_voter_that_has_restarted_or_had_caught_up_waits_for_no_pause()
+    {
+        var pauses = new CatchUpPauses(new FakeTimeProvider());
+        Assert.True(pauses.TakeTurn(Range, "silo"));
+
+        Assert.True(pauses.TakeTurn(Range, "next silo"));
+        pauses.Review(isLed: _ => false, lacksRecords: _ => false);
+        Assert.True(pauses.TakeTurn(Range, "next silo"));
+    }
+}
