@@ -87,7 +87,11 @@ internal sealed partial class ReplicatedLog
                     break;
                 case null:
                     lock (_gate)
+                    {
                         peer.IsSilent = true; // the checkpoint is not opened again before it answers
+                        peer.FailedBlock ??= 0; // heartbeats alone do not hold the range until it takes a block
+                    }
+
                     return false;
                 case AppendOutcome.Accepted when answer.NextIndex != index || ++silent < MaxSilentBlocks:
                     silent = answer.NextIndex == index ? silent : 0;

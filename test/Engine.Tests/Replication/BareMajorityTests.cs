@@ -120,6 +120,15 @@ public sealed class BareMajorityTests
     }
 
     [Fact]
+    public void The_leader_gives_up_when_the_voter_answers_heartbeats_but_no_block()
+    {
+        _trio.LosesBlocks = true;
+        _trio.Pass(20_000);
+
+        Assert.Equal((true, false), (_leader.ShouldGiveUp, _leader.IsFillingPeer));
+    }
+
+    [Fact]
     public void A_new_leader_waits_for_a_long_log_too()
     {
         var trio = new ReplicaTrio(ReplicationOptions.Default with { MaxAppendBytes = 1024 });

@@ -162,6 +162,9 @@ internal sealed class ReplicaTrio
     /// <summary>How long every append with records takes to some nodes.</summary>
     public Dictionary<string, TimeSpan> SlowAppends { get; } = [];
 
+    /// <summary>Whether each block of a snapshot is lost, which its sender learns after a second.</summary>
+    public bool LosesBlocks { get; set; }
+
     /// <summary>A node of a version that does not heed what <see cref="AppendRequest.HasForgotten"/> says.</summary>
     public string? Older { get; set; }
 
@@ -272,8 +275,13 @@ internal sealed class ReplicaTrio
             return await Call(to, replica => replica.Fetch(request));
         }
 
-        public Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk) =>
-            Call(to, replica => replica.ReceiveSnapshot(chunk));
+        public async Task<SnapshotAnswer?> SnapshotAsync(ReplicaDescriptor to, SnapshotChunk chunk)
+        {
+            if (!trio.LosesBlocks)
+                return await Call(to, replica => replica.ReceiveSnapshot(chunk));
+            await Task.Delay(TimeSpan.FromSeconds(1), trio.Time);
+            return null;
+        }
 
         public void Release(ReplicaDescriptor to, ReleaseNotice notice)
         {
