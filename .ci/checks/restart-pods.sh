@@ -26,12 +26,15 @@ kubectl() {
     esac
 }
 
-sleep() { sed -i 's/behind/new/; s/down/behind/' "$STATES"/graindb-*; }
+sleep() {
+    [ "$1" != 30 ] || echo -n "pause " >>"$STATES/deleted"
+    sed -i 's/behind/new/; s/down/behind/' "$STATES"/graindb-*
+}
 
 export STATES
 export -f kubectl sleep
 echo down >"$STATES/graindb-0"
 echo old | tee "$STATES/graindb-1" >"$STATES/graindb-2"
 deploy/kubernetes/restart.sh
-[ "$(<"$STATES/deleted")" = "graindb-2 graindb-1 graindb-0 " ]
+[ "$(<"$STATES/deleted")" = "graindb-2 pause graindb-1 pause graindb-0 pause " ]
 [ "$(sort -u "$STATES"/graindb-*)" = new ]

@@ -36,6 +36,8 @@ generation=$(field .metadata.generation)
 for ((next = pods - 1; next >= 0; next--)); do
     wait_for all_agree
     "${kubectl[@]}" delete pod "graindb-$next" # returns when the old pod is gone
+    wait_for all_agree
+    sleep 30 # caches of DNS may still have the old pod's address
 done
 wait_for all_agree
 echo "all $pods pods are replaced"
