@@ -118,6 +118,8 @@ internal sealed class LeaderDrain(
 
         // It may still campaign. The handover waits for the end of that, which takes seconds without a quorum.
         await using var abort = cancellationToken.Register(leader.AbortStart);
+        if (leader is { HoldsRange: true, HasLease: false })
+            leader.AbortStart(); // a start that waits for a snapshot would outlast the drain
         await handover.EndAsync(leader, successors[0], cancellationToken);
         foreach (var successor in successors)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
@@ -20,19 +21,19 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
 
     private readonly SemaphoreSlim _turn = new(1, 1);
-    private int _elections;
+    private readonly ConcurrentDictionary<RangeLeader, bool> _elections = new();
 
-    /// <summary>Runs an election. Followers wait for it.</summary>
+    /// <summary>Runs an election. Followers wait for it, unless it fills a replica, which may take minutes.</summary>
     public async Task<Failure?> ElectAsync(RangeLeader leader)
     {
-        Interlocked.Increment(ref _elections);
+        _elections[leader] = true;
         try
         {
             return await Task.Run(leader.StartAsync);
         }
         finally
         {
-            Interlocked.Decrement(ref _elections);
+            _elections.TryRemove(leader, out _);
         }
     }
 
@@ -57,7 +58,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
             {
                 for (
                     var waited = TimeSpan.Zero;
-                    Volatile.Read(ref _elections) > 0 && waited < Patience;
+                    _elections.Keys.Any(leader => !leader.IsFillingPeer) && waited < Patience;
                     waited += Round
                 )
                     await Task.Delay(Round, time);
