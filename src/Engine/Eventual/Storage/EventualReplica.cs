@@ -295,8 +295,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <summary>The caller holds the gate.</summary>
     private void ThrowIfTorn()
     {
+#pragma warning disable MA0012 // callers must treat it like the failed allocation that tore the store
         if (_isTorn)
             throw OutOfMemory.NewException();
+#pragma warning restore MA0012
     }
 
     private ReplicaBatch BeginBatch()
