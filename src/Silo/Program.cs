@@ -28,7 +28,7 @@ try
             return ExitCode.Success;
         case Invocation.Serve serve:
             WarnOfVariables(serve);
-            var configuration = ConfigurationSources.Load(serve);
+            var configuration = ConfigurationSources.Load(serve, Console.Error);
             var options = EarlierDataDirectory.Resolve(
                 ServerOptionsReader.Read(configuration, serve.Settings),
                 Environment.CurrentDirectory,

@@ -9,34 +9,48 @@ namespace GrainDb.Silo.Configuration;
 /// </summary>
 public static class ConfigurationSources
 {
+    /// <param name="invocation">Names the file.</param>
+    /// <param name="errors">Receives warnings.</param>
     /// <exception cref="StartRefusedException">A file is missing, is not JSON, or has a misplaced setting.</exception>
-    public static IConfigurationRoot Load(Invocation.Serve invocation)
+    public static IConfigurationRoot Load(Invocation.Serve invocation, TextWriter? errors = null)
     {
         ArgumentNullException.ThrowIfNull(invocation);
         var builder = new ConfigurationBuilder();
-        AddFile(builder, "appsettings.json", Path.GetFullPath("appsettings.json"), optional: true);
+        AddFile(builder, "appsettings.json", Path.GetFullPath("appsettings.json"), optional: true, errors);
         if (invocation.ConfigFile is { } file)
         {
             if (!File.Exists(file))
                 throw new StartRefusedException($"--config {file}: no such file");
-            AddFile(builder, $"--config {file}", Path.GetFullPath(file), optional: false);
+            AddFile(builder, $"--config {file}", Path.GetFullPath(file), optional: false, errors);
         }
 
         return builder.AddEnvironmentVariables().Build();
     }
 
-    private static void AddFile(ConfigurationBuilder builder, string name, string path, bool optional)
+    private static void AddFile(
+        ConfigurationBuilder builder,
+        string name,
+        string path,
+        bool optional,
+        TextWriter? errors
+    )
     {
         if (optional && !File.Exists(path))
             return;
         try
         {
             // Load each file by itself first, so that an error can name it.
-            MisplacedSettings.RefuseInFile(
-                name,
-                new ConfigurationBuilder().AddJsonFile(path).Build(),
-                isShared: optional
-            );
+            var file = new ConfigurationBuilder().AddJsonFile(path).Build();
+            if (optional)
+            {
+                foreach (var warning in MisplacedSettings.CheckSharedFile(name, file))
+                    errors?.WriteLine($"graindb: WARNING: {warning}");
+            }
+            else
+            {
+                MisplacedSettings.RefuseInFile(name, file);
+            }
+
             builder.AddJsonFile(path);
         }
         catch (Exception exception)

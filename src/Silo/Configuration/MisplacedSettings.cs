@@ -15,26 +15,36 @@ internal static class MisplacedSettings
 
     /// <param name="name">Names the file in the message.</param>
     /// <param name="file">The content of this file alone.</param>
-    /// <param name="isShared">
-    /// Whether the file may be that of another program, whose sections can have keys with the names of our settings.
-    /// </param>
     /// <exception cref="StartRefusedException">The file has a misplaced setting.</exception>
-    public static void RefuseInFile(string name, IConfiguration file, bool isShared)
+    public static void RefuseInFile(string name, IConfiguration file)
     {
-        foreach (var (path, value) in file.AsEnumerable())
+        foreach (var (path, _) in Outside(file))
         {
-            if (value is null || IsInSection(path) || IsLogCategory(path))
-                continue;
-            if (isShared && path == Settings.AllowedHosts.Key) // the templates of ASP.NET have it
-                continue;
             var meant = Find(path, prefix => prefix.Length == 0 || IsNearSection(prefix))
-                ?? (isShared ? null : Find(path[(path.LastIndexOf(':') + 1)..], prefix => prefix.Length == 0));
+                ?? Find(path[(path.LastIndexOf(':') + 1)..], prefix => prefix.Length == 0);
             if (meant is not null)
-                throw new StartRefusedException(
-                    $"{name}: {path.ReplaceLineEndings(" ")} is outside the section {Setting.Section}; "
-                        + $"write it as {{\"{Setting.Section}\": {{\"{meant.Key}\": ...}}}}"
-                );
+                throw new StartRefusedException(Describe(name, path, meant));
         }
+    }
+
+    /// <summary>
+    /// Returns warnings for a file that may be that of another program, whose keys can have the names of our settings.
+    /// Only the one entry that can be nobody else's, and without which the server is open, prevents the start.
+    /// </summary>
+    /// <exception cref="StartRefusedException">The file asks for API keys outside the section.</exception>
+    public static IReadOnlyList<string> CheckSharedFile(string name, IConfiguration file)
+    {
+        var warnings = new List<string>();
+        foreach (var (path, value) in Outside(file))
+        {
+            if (FindNearTop(path) is not { } meant || meant == Settings.AllowedHosts) // ASP.NET has that one too
+                continue;
+            if (meant == Settings.Auth && string.Equals(value?.Trim(), "keys", StringComparison.OrdinalIgnoreCase))
+                throw new StartRefusedException(Describe(name, path, meant));
+            warnings.Add($"{Describe(name, path, meant)}, if it is meant for GrainDb");
+        }
+
+        return warnings;
     }
 
     /// <summary>
@@ -49,13 +59,33 @@ internal static class MisplacedSettings
     {
         foreach (var variable in variables.Order(StringComparer.Ordinal))
         {
-            if (IsInSection(variable.Replace("__", ":", StringComparison.Ordinal)))
+            var path = variable.Replace("__", ":", StringComparison.Ordinal);
+            if (IsInSection(path) || IsLogCategory(path))
                 continue;
             var meant = Find(variable, IsNearSection)
                 ?? Settings.All.FirstOrDefault(setting => setting.Key == variable);
             if (meant is not null && !commandLine.ContainsKey(meant.Key))
                 yield return $"the variable {variable} has no effect; the setting is {Setting.Section}__{meant.Key}";
         }
+    }
+
+    private static IEnumerable<KeyValuePair<string, string?>> Outside(IConfiguration file) =>
+        file.AsEnumerable()
+            .Where(entry => entry.Value is not null && !IsInSection(entry.Key) && !IsLogCategory(entry.Key));
+
+    private static string Describe(string name, string path, Setting meant) =>
+        $"{name}: {path.ReplaceLineEndings(" ")} is outside the section {Setting.Section}; "
+        + $"write it as {{\"{Setting.Section}\": {{\"{meant.Key}\": ...}}}}";
+
+    /// <summary>Finds a setting at the top of a file, or in a section at the top that is nearly ours.</summary>
+    private static Setting? FindNearTop(string path)
+    {
+        var first = Letters(path.Split(':')[0]);
+        var isOurs =
+            first == Letters(path) // a value or a list
+            || first == Letters(Settings.SagaServices.Key)
+            || IsWithin(MaxTypos, first, Section);
+        return isOurs ? Find(path, prefix => prefix.Length == 0 || IsWithin(MaxTypos, prefix, Section)) : null;
     }
 
     private static bool IsInSection(string path) =>

@@ -39,14 +39,30 @@ public sealed class MisplacedSettingsTests
             )["GrainDb:Auth"]
         );
 
-    [Fact]
-    public void The_appsettings_of_another_program_prevent_no_start()
-    {
-        CheckShared("""{"AllowedHosts":"*","AWS":{"Region":"eu"},"Auth":{"Authority":"x"}}""");
+    [Theory]
+    [InlineData("""{"AllowedHosts":"*","AWS":{"Region":"eu"},"Auth":{"Authority":"x"}}""")]
+    [InlineData("""{"allowedHosts":"*"}""")]
+    [InlineData("""{"Services":{"graindb":{"http":["http://localhost:8080"]}}}""")]
+    [InlineData("""{"MyApp":{"GrainDb":{"Node":"a"}}}""")]
+    [InlineData("""{"ConnectionStrings":{"GrainDbHttp":"http://localhost:8080"}}""")]
+    [InlineData("""{"Otlp":{"Endpoint":"http://collector"},"Tls":{"Cert":"cert.pem"}}""")]
+    public void The_appsettings_of_another_program_are_left_alone(string json) => Assert.Empty(CheckShared(json));
 
-        Assert.Throws<StartRefusedException>(() => CheckShared("""{"Auth":"keys"}"""));
-        Assert.Throws<StartRefusedException>(() => CheckShared("""{"Grain":{"Auth":"keys"}}"""));
-    }
+    [Theory]
+    [InlineData("""{"Region":"eu-west-1"}""", "Region")]
+    [InlineData("""{"Auth":"Bearer"}""", "Auth")]
+    [InlineData("""{"Grains":{"Nodes":3}}""", "Nodes")]
+    [InlineData("""{"SagaServices":{"shop":{"Url":"http://shop"}}}""", "SagaServices")]
+    public void What_may_be_ours_in_appsettings_gets_a_warning(string json, string key) =>
+        Assert.Contains($"{{\"{key}\": ...}}", Assert.Single(CheckShared(json)), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("""{"Auth":"keys"}""")]
+    [InlineData("""{"auth":"Keys"}""")]
+    [InlineData("""{"Grain":{"Auth":"keys"}}""")]
+    [InlineData("""{"GrainDb__Auth":"keys"}""")]
+    public void A_misplaced_wish_for_keys_in_appsettings_prevents_the_start(string json) =>
+        Assert.Throws<StartRefusedException>(() => CheckShared(json));
 
     [Theory]
     [InlineData("GRAINDB_AUTH", "Auth")]
@@ -64,6 +80,7 @@ public sealed class MisplacedSettingsTests
 
     [Theory]
     [InlineData("GrainDb__Auth GRAINDB__AUTH Logging__LogLevel__Default PATH REGION")]
+    [InlineData("Logging__LogLevel__GrainDb.Membership")]
     [InlineData("GRAINDB_ENDPOINT GRAINDB_KEY GRAINDB_CA")]
     [InlineData("GRAINDB_SERVICE_HOST GRAINDB_SERVICE_PORT_HTTP GRAINDB_PORT GRAINDB_PORT_8080_TCP_ADDR")]
     public void Variables_of_settings_of_the_client_and_of_Kubernetes_are_not(string variables) =>
@@ -82,10 +99,10 @@ public sealed class MisplacedSettingsTests
         return ConfigurationSources.Load(new(NoOptions, directory["c.json"]));
     }
 
-    private static void CheckShared(string json)
+    private static IReadOnlyList<string> CheckShared(string json)
     {
         using var stream = new MemoryStream(Encoding.UTF8.GetBytes(json));
         var file = new ConfigurationBuilder().AddJsonStream(stream).Build();
-        MisplacedSettings.RefuseInFile("appsettings.json", file, isShared: true);
+        return MisplacedSettings.CheckSharedFile("appsettings.json", file);
     }
 }
