@@ -31,7 +31,7 @@ internal sealed class AdminKeyFile(
     /// <returns>What to tell the operator.</returns>
     public async Task<string> EnsureFirstAsync(string path, CancellationToken cancellationToken)
     {
-        var aside = AsideOf(path);
+        var aside = SecretFile.AsideOf(path);
         if (await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken))
             return $"the first admin key is in {path}"
                 + (Path.Exists(aside) ? $"; the earlier file is now {aside}" : "");
@@ -57,9 +57,6 @@ internal sealed class AdminKeyFile(
             ApiKeysApi.Describe(key)
         );
     }
-
-    private static string AsideOf(string path) =>
-        Enumerable.Range(1, int.MaxValue).Select(number => $"{path}.old{number}").First(name => !Path.Exists(name));
 
     private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
 
@@ -91,7 +88,7 @@ internal sealed class AdminKeyFile(
                 ApiKeysApi.Describe(key)
             );
             if (File.Exists(path))
-                File.Move(path, AsideOf(path));
+                File.Move(path, SecretFile.AsideOf(path));
             File.Move(pending, path);
             return true;
         }

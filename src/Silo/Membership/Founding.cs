@@ -51,11 +51,16 @@ internal static class Founding
                 $"init {data}: {used} belongs to a database; init needs a directory without nodes"
             );
 
-        // This file exists before the operator's files, and takes its final name after them. While it exists, they are
-        // those of an init that did not finish, and belong to no database.
+        // This file exists before the operator's files, and takes its final name after them. So it tells which of them
+        // are those of an init that did not finish, and belong to no database.
         var unfinished = Path.Combine(data, Prepared + ".new");
-        if (!File.Exists(unfinished))
-            RefuseOverwriting(data);
+        if (ReadUnfinished(unfinished) is { } earlier)
+        {
+            DeleteFilesOf(earlier, data);
+            files.SyncDirectory(data); // before the only file that identifies them is replaced
+        }
+
+        RefuseOverwriting(data);
         var (key, secret) = ApiKeySecret.Create("init", Role.Admin, time);
         var (founding, token) = Create(key, time);
         SecretFile.Write(unfinished, JsonSerializer.Serialize(founding, FileJson.Default.FoundingFile));
@@ -90,6 +95,7 @@ internal static class Founding
             );
         cluster.Create();
         var (prepared, token) = Create(firstKey: null, time);
+        KeepTokenAndAuthority(data, output);
         WriteTokenAndAuthority(data, prepared, token);
         cluster.Founding = prepared with { Record = prepared.Record with { Region = region, FirstRegion = region } };
         Describe(data, output);
@@ -159,6 +165,49 @@ internal static class Founding
         new(Path.Combine(node, SingleNodeOptions.ClusterDirectoryName));
 
     private static bool HasJoined(string node) => ClusterOf(node).HasJoined;
+
+    private static FoundingFile? ReadUnfinished(string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(File.ReadAllText(path), FileJson.Default.FoundingFile);
+        }
+        catch (Exception exception) when (exception is FileNotFoundException or JsonException)
+        {
+            return null; // an init that ended while it wrote this file has written no other
+        }
+    }
+
+    /// <summary>Files with other content stay: the operator may since have put those of a cluster there.</summary>
+    private static void DeleteFilesOf(FoundingFile unfinished, string data)
+    {
+        var authority = unfinished.Record.Authority.Certificate;
+        DeleteIf(AdminKeyFile, text => unfinished.FirstKey is { } key && ApiKeySecret.Matches(key, text));
+        DeleteIf(TokenFile, text => JoinToken.Parse(text)?.Fingerprint == Authority.FingerprintOf(authority));
+        DeleteIf(AuthorityFile, text => text == authority);
+
+        void DeleteIf(string name, Func<string, bool> matches)
+        {
+            var path = Path.Combine(data, name);
+            if (File.Exists(path) && File.ReadAllText(path).Trim() is var text && (text.Length == 0 || matches(text)))
+                File.Delete(path);
+        }
+    }
+
+    /// <summary>
+    /// They may be those of a cluster that runs. A refusal would be in the way of who begins the membership anew.
+    /// </summary>
+    private static void KeepTokenAndAuthority(string data, TextWriter output)
+    {
+        foreach (var path in (string[])[Path.Combine(data, TokenFile), Path.Combine(data, AuthorityFile)])
+        {
+            if (!File.Exists(path))
+                continue;
+            var aside = SecretFile.AsideOf(path);
+            File.Move(path, aside);
+            output.WriteLine($"The earlier {path} is now {aside}.");
+        }
+    }
 
     private static void RefuseOverwriting(string data)
     {

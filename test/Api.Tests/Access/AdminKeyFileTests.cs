@@ -56,6 +56,18 @@ public sealed class AdminKeyFileTests : IDisposable
     }
 
     [Fact]
+    public async Task The_key_of_init_is_not_stored_again_after_its_revocation()
+    {
+        var (key, _) = ApiKeySecret.Create("init", Role.Admin, TimeProvider.System);
+        await Of("node1").StoreAsync(key, Token);
+        Assert.NotNull(await _keys.RemoveAsync(key.Id, Token));
+
+        await Of("node1").StoreAsync(key, Token);
+
+        Assert.Empty(await _keys.RefreshAsync(Token));
+    }
+
+    [Fact]
     public async Task The_key_of_another_database_is_kept_under_another_name()
     {
         await File.WriteAllTextAsync(KeyPath + ".old1", "oldest", Token);

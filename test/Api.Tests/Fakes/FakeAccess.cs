@@ -10,6 +10,7 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
 {
     private readonly ConcurrentDictionary<string, ApiKey> _stored = new(StringComparer.Ordinal);
     private volatile ApiKey[] _known = [];
+    private bool _hadFirst;
 
     /// <summary>Fails every refresh.</summary>
     public Failure? Outage { get; set; }
@@ -39,7 +40,9 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
     ) => Task.FromResult(!unless([.. _stored.Values]) && _stored.TryAdd(key.Id, key));
 
     public Task<bool> TryAddFirstAsync(ApiKey key, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        Task.FromResult(
+            Interlocked.Exchange(ref _hadFirst, true) ? _stored.ContainsKey(key.Id) : _stored.TryAdd(key.Id, key)
+        );
 
     public Task<ApiKey?> RemoveAsync(string id, CancellationToken cancellationToken) =>
         Task.FromResult(_stored.TryRemove(id, out var key) ? key : null);

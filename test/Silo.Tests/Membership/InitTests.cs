@@ -4,7 +4,7 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
 
-/// <summary>What <c>graindb init</c> does to files that are in its directory.</summary>
+/// <summary>What <c>init</c> and <c>migrate-membership</c> do to files that are in their directory.</summary>
 public sealed class InitTests : IDisposable
 {
     private readonly TemporaryDirectory _data = new();
@@ -38,6 +38,40 @@ public sealed class InitTests : IDisposable
         Init();
 
         Assert.True(Founding.IsPrepared(_data.Path));
+    }
+
+    [Theory]
+    [InlineData("admin.key")]
+    [InlineData("join.token")]
+    [InlineData("ca.pem")]
+    public void An_init_that_did_not_finish_permits_no_overwriting_of_later_files(string name)
+    {
+        Init();
+        File.Move(_data["founding"], _data["founding.new"]);
+        Founding.Init(_data["other"], TextWriter.Null, TimeProvider.System);
+        File.Copy(_data[$"other/{name}"], _data[name], overwrite: true);
+
+        var refusal = Assert.Throws<StartRefusedException>(Init);
+
+        Assert.Contains($"would overwrite {name} ", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(File.ReadAllText(_data[$"other/{name}"]), File.ReadAllText(_data[name]));
+    }
+
+    [Theory]
+    [InlineData("join.token")]
+    [InlineData("ca.pem")]
+    public void A_migration_keeps_an_earlier_file_and_says_where(string name)
+    {
+        Directory.CreateDirectory(_data["a"]);
+        File.WriteAllText(_data["a/node.json"], "{}");
+        File.WriteAllText(_data[name], "of a cluster that runs");
+        using var output = new StringWriter();
+
+        Founding.Migrate(_data.Path, "a", output, TimeProvider.System);
+
+        Assert.Equal("of a cluster that runs", File.ReadAllText(_data[name + ".old1"]));
+        Assert.Contains($"is now {_data[name]}.old1", output.ToString(), StringComparison.Ordinal);
+        Assert.True(File.Exists(_data[name]));
     }
 
     private void Init() => Founding.Init(_data.Path, TextWriter.Null, TimeProvider.System);
