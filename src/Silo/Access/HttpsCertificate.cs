@@ -30,6 +30,7 @@ internal sealed partial class HttpsCertificate
 
     private string? _problem;
     private string? _toldDates;
+    private string? _toldIssuer;
     private long _checked;
 
     /// <exception cref="StartRefusedException">The files do not hold a certificate and its private key.</exception>
@@ -120,6 +121,16 @@ internal sealed partial class HttpsCertificate
         if (why is not null && why != _toldDates)
             OutOfDate(logger, _certificatePath, why);
         _toldDates = why;
+
+        // Only a warning: a chain can have an expired cross-certificate that clients skip.
+        var issuer = _current
+            .IntermediateCertificates.Select(each =>
+                WhyOutOfDate(each) is { } reason ? $"{each.Subject} {reason}" : null
+            )
+            .FirstOrDefault(reason => reason is not null);
+        if (issuer is not null && issuer != _toldIssuer)
+            IssuerOutOfDate(logger, _certificatePath, issuer);
+        _toldIssuer = issuer;
     }
 
     private string? WhyOutOfDate(X509Certificate2 certificate)
@@ -160,4 +171,7 @@ internal sealed partial class HttpsCertificate
 
     [LoggerMessage(2154, LogLevel.Error, "clients refuse HTTPS, because its certificate {Reason}; replace {Path}")]
     private static partial void OutOfDate(ILogger logger, string path, string reason);
+
+    [LoggerMessage(2155, LogLevel.Warning, "clients may refuse HTTPS, because the issuer {Reason}; look at {Path}")]
+    private static partial void IssuerOutOfDate(ILogger logger, string path, string reason);
 }

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Time.Testing;
@@ -66,6 +68,35 @@ public sealed class HttpsCertificateTests : IDisposable
         Served(certificate);
 
         Assert.Equal([2154], _log.Ids);
+    }
+
+    [Fact]
+    public void An_expired_issuer_in_the_file_is_logged_once()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var chain = Issue("leaf", by: "issuer", endsInDays: 1) + Issue("issuer", by: "root", endsInDays: -1);
+        var certificate = new HttpsCertificate(
+            Write("cert", chain),
+            Write("key", key.ExportPkcs8PrivateKeyPem()),
+            _time
+        );
+
+        Served(certificate);
+        Served(certificate);
+
+        Assert.Equal([2155], _log.Ids);
+
+        string Issue(string name, string by, int endsInDays)
+        {
+            using var issued = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256).Create(
+                new X500DistinguishedName($"CN={by}"),
+                X509SignatureGenerator.CreateForECDsa(key),
+                _time.GetUtcNow().AddDays(-2),
+                _time.GetUtcNow().AddDays(endsInDays),
+                [1]
+            );
+            return issued.ExportCertificatePem() + "\n";
+        }
     }
 
     [Fact]
