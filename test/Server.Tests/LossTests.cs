@@ -39,10 +39,10 @@ public sealed class LossTests
             reports.Add((reason, _process.Ended.IsCompleted));
         });
 
-        report.OnFatalException(context: "first");
+        report.OnFatalException(context: "first", exception: new IOException("outer", new IOException("cause")));
         report.OnFatalException(context: "second");
 
-        Assert.Equal([("first", false)], reports);
+        Assert.Equal([("first outer: cause", false)], reports);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -48,7 +49,7 @@ internal sealed partial class LossReport(
         lock (_gate) // a second error waits here, or it would end the process during the report
         {
             if (!_hasReported)
-                Report($"{context} {exception?.GetBaseException().Message}".Trim());
+                Report($"{context} {exception?.WithCauses()}".Trim());
             _hasReported = true;
         }
 

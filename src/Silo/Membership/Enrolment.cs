@@ -215,10 +215,10 @@ internal sealed class Enrolment(
             .Where(address => address != self.Address)
             .ToList();
         var answers = await Task.WhenAll(
-            addresses.Select(address => anybody.TryAsync(address, Calls.Authority, "", stopping))
+            addresses.Select(address => anybody.ProbeAsync(address, Calls.Authority, "", stopping))
         );
         var problems = new List<string>();
-        foreach (var (address, (authority, silence)) in addresses.Zip(answers))
+        foreach (var (address, (authority, silence, _)) in addresses.Zip(answers))
         {
             var (certificate, problem) =
                 authority is null ? (null, silence)
@@ -235,7 +235,14 @@ internal sealed class Enrolment(
                 $"{Settings.TokenFile.Option} {options.TokenFile}: "
                     + $"the token is of another cluster than {string.Join(", ", addresses)}; it was not sent"
             );
-        if (answers.Length > 0 && answers.All(answer => answer.Answer is null))
+        if (
+            addresses
+                .Zip(answers)
+                .Any(each =>
+                    each.Second is { Answer: null, HasReplied: true }
+                    && options.Join.Contains(each.First, StringComparer.Ordinal)
+                )
+        )
             problems.Add(
                 $"{Settings.Join.Option} needs the cluster port of a running node ({Settings.ClusterPort.Option}, "
                     + $"{Settings.ClusterPort.Default} by default), not its port for HTTP"

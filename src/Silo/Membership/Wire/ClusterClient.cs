@@ -125,15 +125,35 @@ internal sealed class ClusterClient : IDisposable
     )
         where TAnswer : class
     {
+        var (answer, problem, _) = await ProbeAsync(address, call, request, cancellationToken);
+        return (answer, problem);
+    }
+
+    /// <summary>As <see cref="TryAsync"/>, and also tells whether anything took the connection and replied.</summary>
+    public async Task<(TAnswer? Answer, string Problem, bool HasReplied)> ProbeAsync<TRequest, TAnswer>(
+        string address,
+        Call<TRequest, TAnswer> call,
+        TRequest request,
+        CancellationToken cancellationToken
+    )
+        where TAnswer : class
+    {
         var asking = AskAsync(address, call, request, cancellationToken);
         await ((Task)asking).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
         );
         // Callers wait for disks, which a socket's thread must not.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        return asking.IsCompletedSuccessfully
-            ? await asking
-            : (null, asking.Exception?.WithCauses() ?? "no answer in time");
+        if (!asking.IsCompletedSuccessfully)
+            return (
+                null,
+                asking.Exception?.WithCauses() ?? "no answer in time",
+                asking.Exception?.InnerException
+                    is JsonException
+                        or HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+            );
+        var (answer, problem) = await asking;
+        return (answer, problem, true);
     }
 
     public void Dispose() => _http.Dispose();
