@@ -15,11 +15,15 @@ internal sealed class FilePermissions(Func<string, UnixFileMode, bool> isDenied)
     public static FilePermissions OfProcess { get; } = new(NativeFileSystem.IsDenied);
 
     /// <summary>Returns what is wrong with a node's directory; null if nothing is, or if it does not exist.</summary>
-    public string? CheckNode(string directory) =>
-        DeniedIn(directory, IsOwn).Order(StringComparer.Ordinal).ToList() is [var first, ..] denied
+    public string? CheckNode(string directory) => Check(directory, IsOwn);
+
+    /// <summary>Returns what is wrong with some entries of a directory and all below them; otherwise null.</summary>
+    public string? Check(string directory, Func<string, bool> includes) =>
+        DeniedIn(directory, includes).Order(StringComparer.Ordinal).ToList() is [var first, ..] denied
             ? $"user {Environment.UserName} may not read or write {first}"
                 + (denied.Count > 1 ? $" and {denied.Count - 1} more" : "")
                 + $"; if the node ran as another user, repair all with: chown -R {Environment.UserName} {directory}"
+                + " (otherwise look at the mode, and whether the mount is read-only)"
             : null;
 
     /// <summary>
@@ -39,6 +43,9 @@ internal sealed class FilePermissions(Func<string, UnixFileMode, bool> isDenied)
     private static bool IsOwn(string path) =>
         Path.GetFileName(path) is "LOCK" or "ranges" or "hints" or "cluster" || Path.GetExtension(path) == ".json";
 
+    /// <summary>Any directory can be a mount of its own, and nothing reads a replica that was put aside.</summary>
+    private static bool IsUsed(string path) => Path.GetFileName(path) is not ("lost+found" or "replica.damaged");
+
     /// <summary>The small files are replaced by a rename, and never written in place.</summary>
     private static UnixFileMode UseOf(string file) =>
         Path.GetExtension(file) is ".json" or ".pem" or ".tmp" ? UnixFileMode.UserRead : ReadAndWrite;
@@ -49,7 +56,7 @@ internal sealed class FilePermissions(Func<string, UnixFileMode, bool> isDenied)
             : EntriesOf(directory)
                 .Where(includes)
                 .SelectMany(path =>
-                    Directory.Exists(path) ? DeniedIn(path, _ => true)
+                    Directory.Exists(path) ? DeniedIn(path, IsUsed)
                     : isDenied(path, UseOf(path)) ? [path]
                     : []
                 );

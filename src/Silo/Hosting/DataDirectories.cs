@@ -57,9 +57,12 @@ public static class DataDirectories
     /// Locks the embedded cluster's data directory for this process. Each node locks its own directory too. This lock
     /// also covers the shared membership table, and gives one error instead of one for each node.
     /// </summary>
+    /// <exception cref="StartRefusedException">It is locked, or has files that this process may not use.</exception>
     public static FileLock LockEmbedded(EmbeddedOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (FilePermissions.OfProcess.Check(options.DataDirectory, IsOfEmbedded) is { } problem)
+            throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: {problem}");
         var path = Path.Combine(options.DataDirectory, "embedded.lock");
         var held = FileLock.TryTake(path)
             ?? throw new StartRefusedException(
@@ -68,4 +71,7 @@ public static class DataDirectories
         held.Write($"{Environment.ProcessId}\n");
         return held;
     }
+
+    private static bool IsOfEmbedded(string path) =>
+        Path.GetFileName(path) is "embedded.lock" or "embedded.json" or "regions.json" or "cluster";
 }

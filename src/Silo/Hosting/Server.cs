@@ -390,7 +390,7 @@ public sealed class Server : IAsyncDisposable
                 if (node is { Membership: MembershipChoice.Own, ClusterPort: not 0 })
                     FreePorts.RequireFree(Settings.ClusterPort.Option!, node.Advertise, node.ClusterPort);
                 if (node.Membership is MembershipChoice.InDirectory(var directory))
-                    // It holds no values, and nodes of several users can share it.
+                    // It holds no values. Outside the data directory, nodes of several users can share it.
                     DataDirectories.RequireUsable(Settings.Membership.Option!, directory, path =>
                         Directory.CreateDirectory(path)
                     );

@@ -17,6 +17,8 @@ public sealed class FilePermissionsTests : IDisposable
             File.WriteAllText(_node[file], "");
         }
 
+        Directory.CreateDirectory(_node["ranges/lost+found"]);
+        Directory.CreateDirectory(_node["cluster/replica.damaged"]);
         File.WriteAllText(_node["manifest.json"], "");
         File.WriteAllText(_node["admin.key"], "");
     }
@@ -34,6 +36,8 @@ public sealed class FilePermissionsTests : IDisposable
 
     [Theory]
     [InlineData("lost+found", UnixFileMode.UserRead)]
+    [InlineData("ranges/lost+found", UnixFileMode.UserRead)]
+    [InlineData("cluster/replica.damaged", UnixFileMode.UserRead)]
     [InlineData("admin.key", UnixFileMode.UserRead)]
     [InlineData("cluster/node.pem", UnixFileMode.UserWrite)]
     public void What_the_node_does_not_need_is_no_problem(string path, UnixFileMode use) =>
