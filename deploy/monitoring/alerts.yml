@@ -128,7 +128,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} has expired, or will within 14 days"
-          description: See docs/operations/security.md#https
+          description: See docs/operations/security.md#https for https, else docs/operations/cluster.md#certificates
 
       # A node renews its own certificate when 335 days are left.
       - alert: GrainDbCertificateNotRenewed

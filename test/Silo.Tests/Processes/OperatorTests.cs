@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using GrainDb.Silo.Tests.Access;
 using GrainDb.Silo.Tests.Membership;
@@ -50,6 +52,58 @@ public sealed class OperatorTests : IDisposable
     }
 
     [LongFact]
+    public async Task The_expiry_of_the_certificate_for_HTTPS_follows_its_file()
+    {
+        var (first, renewed) = (TestCertificate.Create(), TestCertificate.Create(lastsDays: 90));
+        await File.WriteAllTextAsync(_directory["both.pem"], $"{first.Certificate}\n{first.Key}", Token);
+        var url = $"https://127.0.0.1:{_http}";
+        await using var server = Start(["--nodes", "1", "--http", url, "--tls-cert", "both.pem"]);
+        using var handler = new SocketsHttpHandler();
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
+            shown?.GetCertHashString() is { } hash && (hash == first.Thumbprint || hash == renewed.Thumbprint);
+        using var client = new HttpClient(handler);
+        await Members.UntilAsync(() => server.HasExited || server.Output.Contains(url, StringComparison.Ordinal));
+        Assert.Equal(EndOf(first), await ExpiryAsync());
+
+        await File.WriteAllTextAsync(_directory["both.pem"], $"{renewed.Certificate}\n{renewed.Key}", Token);
+
+        // Another process sends no event to wait for.
+        for (var waited = Stopwatch.StartNew(); await ExpiryAsync() != EndOf(renewed); await Task.Delay(100, Token))
+            Assert.True(waited.Elapsed < Hanging.Limit, server.Errors);
+
+        async Task<long> ExpiryAsync()
+        {
+            var line = Assert.Single(
+                (await client.GetStringAsync(new Uri($"{url}/metrics"), Token)).Split('\n'),
+                each => each.StartsWith("graindb_certificate_expiry_seconds{", StringComparison.Ordinal)
+            );
+            Assert.Contains("use=\"https\"", line, StringComparison.Ordinal);
+            return (long)ValueOf(line);
+        }
+
+        static long EndOf(TestCertificate pem)
+        {
+            using var certificate = X509Certificate2.CreateFromPem(pem.Certificate);
+            return new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds();
+        }
+    }
+
+    [LongFact]
+    public async Task The_appsettings_of_another_program_stop_no_start()
+    {
+        await File.WriteAllTextAsync(
+            _directory["appsettings.json"],
+            """{"Region":"eu-west-1","Services":{"graindb":{"http":["http://localhost:8080"]}}}""",
+            Token
+        );
+
+        await using var server = Start(["--nodes", "1", "--http", Url]);
+
+        await ReadyAsync(server);
+        await LogsAsync(server, "WARNING: appsettings.json: Region is outside the section GrainDb");
+    }
+
+    [LongFact]
     public async Task An_expired_certificate_is_logged_before_any_client_comes()
     {
         var expired = TestCertificate.Create(inDays: -10);
@@ -87,6 +141,34 @@ public sealed class OperatorTests : IDisposable
     }
 
     [LongFact]
+    public async Task A_join_before_the_first_node_is_up_does_not_blame_the_port()
+    {
+        await RunAsync("init");
+        File.Delete(_directory["data/founding"]);
+        var first = $"127.0.0.1:{TestPorts.Take()}";
+
+        await using var second = Start([.. Node("b", Url), "--join", first, "--token-file", "data/join.token"]);
+
+        await LogsAsync(second, $"{first}: ");
+        Assert.DoesNotContain("needs the cluster port", second.Errors, StringComparison.Ordinal);
+    }
+
+    [LongFact]
+    public async Task The_files_of_an_embedded_cluster_are_checked_before_they_are_read()
+    {
+        if (!OperatingSystem.IsLinux())
+            return;
+        Directory.CreateDirectory(_directory["data"]);
+        await File.WriteAllTextAsync(_directory["data/embedded.json"], "", Token);
+        File.SetUnixFileMode(_directory["data/embedded.json"], UnixFileMode.None);
+
+        await using var server = StartBoundByModes(["--nodes", "1", "--http", Url]);
+
+        Assert.Equal(2, await server.ExitAsync(Token));
+        Assert.Contains($"write {_directory["data/embedded.json"]};", server.Errors, StringComparison.Ordinal);
+    }
+
+    [LongFact]
     public async Task Paths_that_the_user_may_not_write_are_named_at_the_start()
     {
         if (!OperatingSystem.IsLinux())
@@ -96,16 +178,7 @@ public sealed class OperatorTests : IDisposable
         File.SetUnixFileMode(_directory["data/node1/ranges/7/log"], UnixFileMode.UserRead);
         Directory.CreateDirectory(_directory["backups"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
 
-        // Modes bind root only without this capability.
-        string[] asUser = Environment.IsPrivilegedProcess
-            ? ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"]
-            : [];
-        await using var server = GrainDbProcess.StartThrough(
-            [.. asUser, GrainDbProcess.Binary],
-            _directory.Path,
-            new Dictionary<string, string>(),
-            ["--nodes", "1", "--http", Url, "--backups", "backups"]
-        );
+        await using var server = StartBoundByModes(["--nodes", "1", "--http", Url, "--backups", "backups"]);
 
         Assert.Equal(2, await server.ExitAsync(Token));
         Assert.Contains(
@@ -142,6 +215,20 @@ public sealed class OperatorTests : IDisposable
 
     private GrainDbProcess Start(string[] arguments) => GrainDbProcess.Start(_directory.Path, arguments);
 
+    private GrainDbProcess StartBoundByModes(string[] arguments)
+    {
+        const string Dropped = "-dac_override,-dac_read_search"; // modes bind root only without these capabilities
+        string[] asUser = Environment.IsPrivilegedProcess
+            ? ["setpriv", $"--bounding-set={Dropped}", $"--inh-caps={Dropped}"]
+            : [];
+        return GrainDbProcess.StartThrough(
+            [.. asUser, GrainDbProcess.Binary],
+            _directory.Path,
+            new Dictionary<string, string>(),
+            arguments
+        );
+    }
+
     private Task<string> ReadyAsync(GrainDbProcess process) =>
         process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, Token);
 
@@ -156,8 +243,7 @@ public sealed class OperatorTests : IDisposable
         (await process.AnswersAsync($"{Url}/metrics", HttpStatusCode.OK, Token))
             .Split('\n')
             .Where(line => line.StartsWith("graindb_", StringComparison.Ordinal))
-            .ToLookup(
-                line => line[..line.IndexOfAny(['{', ' '])],
-                line => double.Parse(line[(line.LastIndexOf('}') + 1)..].Split(' ')[1])
-            );
+            .ToLookup(line => line[..line.IndexOfAny(['{', ' '])], ValueOf);
+
+    private static double ValueOf(string line) => double.Parse(line[(line.LastIndexOf('}') + 1)..].Split(' ')[1]);
 }
