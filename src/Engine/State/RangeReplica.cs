@@ -168,7 +168,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// </exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content. The replica is broken.</exception>
     /// <exception cref="WalIOException">The checkpoint cannot be read. The call may be repeated.</exception>
-    /// <exception cref="OutOfMemoryException">The state does not fit, or was dropped. The replica is broken.</exception>
+    /// <exception cref="OutOfMemoryException">
+    /// The state does not fit, or was dropped. The replica is broken.
+    /// </exception>
     public void Load()
     {
         lock (_loading)

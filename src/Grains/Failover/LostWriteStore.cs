@@ -212,7 +212,11 @@ internal sealed class LostWriteStore(
             throw new GrainDbException(failure);
         if (!commit.Found)
             return write;
-        return write with { Version = new(BinaryPrimitives.ReadUInt64BigEndian(commit.Value.Span)), IsUndecided = false };
+        return write with
+        {
+            Version = new(BinaryPrimitives.ReadUInt64BigEndian(commit.Value.Span)),
+            IsUndecided = false,
+        };
     }
 
     /// <summary>Returns the rows of each write, and whether more writes follow.</summary>
