@@ -20,7 +20,7 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         var stamp = RequestHash.Stamp(IdempotencyKey.Read(context), "POST /v1/admin", "backups", bytes);
         var request = new BackupRequest(body.To, body.History ?? true, body.Since)
         {
-            LeaveOut = [.. (body.LeaveOut ?? []).Select(name => CheckKeyspace("leaveOut", name ?? "")!)],
+            LeaveOut = body.LeaveOut?.Select(name => CheckKeyspace("leaveOut", name ?? "")!).ToArray() ?? [],
         };
         using var deadline = Deadline.Start(context);
         return Accepted(context, await backups.BeginBackupAsync(request, stamp, deadline.Token));
