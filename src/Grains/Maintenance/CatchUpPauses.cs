@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class CatchUpPauses(TimeProvider time)
 {
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<RangeId, Pause> _pauses = [];
 

@@ -15,7 +15,7 @@ public sealed class CatchUpPausesTests
         var pauses = new CatchUpPauses(time);
         Assert.True(pauses.TakeTurn(Range, "silo"));
 
-        foreach (var seconds in (int[])[10, 20, 40])
+        foreach (var seconds in (int[])[10, 20, 40, 80, 160, 300, 300])
         {
             time.Advance(TimeSpan.FromMinutes(5));
             pauses.Review(isLed: _ => true, lacksRecords: _ => false);
