@@ -57,6 +57,21 @@ public sealed class SeedTests
         Assert.Empty(violations);
     }
 
+    /// <summary>In this seed a newcomer's copy pauses for several leases.</summary>
+    [Fact]
+    public void A_lost_voter_is_replaced_although_its_newcomer_hears_nothing_for_long()
+    {
+        var violations = new List<string>();
+        var options = new RunOptions
+        {
+            Transactions = true,
+            Splits = true,
+            Script = Script.None,
+        };
+        Seeds.Run(99_729_193, 1, options, keepsGoing: false, result => violations.AddRange(result.Violations));
+        Assert.Empty(violations);
+    }
+
     /// <summary>In every run ranges are split, also those that were split before.</summary>
     [Theory]
     [InlineData(false)]

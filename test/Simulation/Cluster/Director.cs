@@ -254,7 +254,10 @@ internal sealed class Director
         && node.NewestOf(_range) is { } replica
         && !replica.Configuration.Contains(replica.Id);
 
-    /// <summary>Most of the other replicas have not heard of a leader for long.</summary>
+    /// <summary>
+    /// Most of the other replicas have not heard of a leader for long. A newcomer hears nothing while its copy is
+    /// paced, and one that was given up never again; neither counts against a leader that serves.
+    /// </summary>
     private bool AreFollowersSilent()
     {
         var bound = _cluster.Profile.Replication.LeaseDuration * 2;
@@ -262,6 +265,7 @@ internal sealed class Director
             .Nodes.Where(node => node != Placed && node.IsUp && !HasOnlyReader(node))
             .Select(node => node.NewestOf(_range))
             .OfType<Engine.Replication.ReplicaAcceptor>()
+            .Where(replica => Serving?.Configuration.Contains(replica.Id) != false)
             .ToList();
         return others.Count > 0
             && 2 * others.Count(replica => replica.SilentFor > bound) > others.Count
