@@ -134,7 +134,7 @@ internal sealed class DueSplits(
         try
         {
             DueSplitsLog.Splitting(logger, leader.Range, why);
-            await splits.SplitAsync(leader, key, stopping);
+            await splits.SplitAsync(leader, key, stopping).WaitAsync(stopping);
             _busySince.Remove(leader.Range);
         }
         catch (Exception exception)

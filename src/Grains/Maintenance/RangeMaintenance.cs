@@ -58,7 +58,7 @@ internal sealed class RangeMaintenance(
                     slot.Leader is { IsStopped: false } leader
                     && garbage.IsDue(leader, options.ShortestCollectionInterval)
                 )
-                    await garbage.CollectAsync(leader);
+                    await garbage.CollectAsync(leader).WaitAsync(stopping);
                 else if (slot.Replica is { } replica)
                     await GarbageCollection.SweepAsync(replica);
             }

@@ -29,7 +29,8 @@ internal abstract class BackgroundLoop : ILifecycleParticipant<ISiloLifecycle>, 
     /// </summary>
     /// <remarks>
     /// Wait for grain calls with the token. In a silo that was declared dead, a call can take a second to fail, and the
-    /// comeback waits for this loop.
+    /// comeback waits for this loop. Wait for a leader's records with the token too: without a quorum they end only
+    /// with the leader, and a node that stops ends its leaders after this loop.
     /// </remarks>
     protected abstract Task RunAsync(CancellationToken stopping);
 

@@ -64,7 +64,8 @@ internal sealed class SagaSweep(
                 continue;
             try
             {
-                await SweepAsync(leader, range, now - retention, Timestamp.FromTime(now - (retention / 2)), stopping);
+                await SweepAsync(leader, range, now - retention, Timestamp.FromTime(now - (retention / 2)), stopping)
+                    .WaitAsync(stopping);
             }
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
