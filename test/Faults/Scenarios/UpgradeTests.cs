@@ -12,6 +12,9 @@ public sealed class UpgradeTests
 {
     private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
 
+    /// <summary>How long after a node's end the others may still take it for a member.</summary>
+    private static readonly TimeSpan Noticing = TimeSpan.FromSeconds(5);
+
     /// <summary>The last request of each client of <see cref="EveryRequest"/>.</summary>
     private static readonly string[] LastRequests =
     [
@@ -89,14 +92,24 @@ public sealed class UpgradeTests
             _ => true,
         };
 
-    /// <summary>An open transaction ends with its node, in any restart. Its client is told so for certain.</summary>
+    /// <summary>
+    /// An open transaction ends with its node, in any restart, and its commit is told so for certain. While that node
+    /// stops, the others cannot yet tell a read or a write whether it is gone or only slow.
+    /// </summary>
     private static bool IsOfEndedTransaction(TimedRequest request, List<(TimeSpan From, TimeSpan To)> stops) =>
-        request
-            is {
-                Kind: "txn get" or "txn put" or "txn commit",
-                Answer: { Said: "410 txn_expired", Outcome: OperationOutcome.NotApplied }
-            }
-        && stops.Exists(stop => request.Returned >= stop.From);
+        (request.Kind, request.Answer.Said) switch
+        {
+            ("txn get" or "txn put" or "txn commit", "410 txn_expired") => request.Answer.Outcome
+                == OperationOutcome.NotApplied
+                && stops.Exists(stop => request.Returned >= stop.From),
+            ("txn get", "503 unavailable") or ("txn put", "504 outcome_unknown") => BlamesCoordinator(request)
+                && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To + Noticing),
+            _ => false,
+        };
+
+    private static bool BlamesCoordinator(TimedRequest request) =>
+        request.Answer.Text("detail")?.StartsWith("the transaction's node did not answer", StringComparison.Ordinal)
+        ?? false;
 
     /// <summary>Waits until the nodes, in their present mix of versions, have served clients of every kind.</summary>
     private static async Task EveryKindServedAsync(FaultRun run, EveryRequest load)
