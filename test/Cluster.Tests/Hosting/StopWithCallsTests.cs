@@ -56,7 +56,10 @@ public sealed class StopWithCallsTests
             buriesFast: false,
             (_, services) =>
                 services.AddSingleton(provider =>
-                    ActivatorUtilities.CreateInstance<TransactionRecoveries>(provider, ranges)
+                    ActivatorUtilities.CreateInstance<TransactionRecoveries>(
+                        provider,
+                        ActivatorUtilities.CreateInstance<TransactionRecovery>(provider, ranges)
+                    )
                 )
         );
         var now = cluster.Service<HybridLogicalClock>(0).Now();
