@@ -3,7 +3,7 @@
 #
 #   deploy/measure-ranges.sh
 #
-# The node has a heap of 1 GiB, so a budget of 512 MiB. Prints its largest memory while it is filled, and after a
+# The node has a heap of 1 GiB, so a budget of 464 MiB. Prints its largest memory while it is filled, and after a
 # restart the time until it is ready, the first read of cold ranges, and memory and processor time while nobody asks
 # anything. RANGES (2000), BASE_PORT (28400).
 # BINARY: see local-cluster.sh.
@@ -46,7 +46,7 @@ curl -sf -o /dev/null -X PUT -H 'Content-Type: application/json' -H 'GrainDb-Tim
     -d "{\"splitKeys\":[$(seq -s , -f '"%04g"' 2 "$ranges")]}" "$url/keyspaces/many" ||
     fail "the keyspace was not created"
 head -c 100000 /dev/urandom >"$scratch/value"
-curl -sSf --fail-early -X PUT -H 'Content-Type: application/octet-stream' --data-binary "@$scratch/value" \
+curl -sSf --fail-early --retry 5 -X PUT -H 'Content-Type: application/octet-stream' --data-binary "@$scratch/value" \
     "$url/kv/many/[0001-$ranges]-[0-9]" >/dev/null || fail "not filled"
 echo "filled $ranges ranges of 1 MB; the process took $(megabytes VmHWM) MiB at most"
 

@@ -97,8 +97,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Equal disks fill together, and must still serve reads. The disruption budget counts ready pods, so a new pod
-          # is ready only when it has caught up.
+          # Equal disks and equal memories fill together, and must still serve reads; exclude=disk leaves both out. The
+          # disruption budget counts ready pods, so a new pod is ready only when it has caught up.
           readinessProbe:
             httpGet: { scheme: HTTPS, port: https, path: "/health/ready?exclude=disk&include=replicas" }
             periodSeconds: 2

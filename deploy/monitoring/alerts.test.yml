@@ -100,6 +100,31 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbDiskFull",instance="a"}', value: 1 }]
 
+  - name: MemoryFull fires; a node with room does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_memory_full{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_memory_full{job="graindb",instance="b"}', values: 0x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbMemoryFull",instance="a"}', value: 1 }]
+
+  - name: MemoryLow fires for the sum of the parts; 80 % do not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_memory_used_bytes{job="graindb",instance="a",part="ranges"}', values: 50x20 }
+      - { series: 'graindb_memory_used_bytes{job="graindb",instance="a",part="eventual"}', values: 40x20 }
+      - { series: 'graindb_memory_used_bytes{job="graindb",instance="b",part="ranges"}', values: 80x20 }
+      - { series: 'graindb_memory_budget_bytes{job="graindb",instance="a"}', values: 100x20 }
+      - { series: 'graindb_memory_budget_bytes{job="graindb",instance="b"}', values: 100x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbMemoryLow",instance="a"}', value: 1 }]
+
   - name: DiskLow fires; 3 GB do not
     interval: 1m
     input_series:

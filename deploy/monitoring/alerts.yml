@@ -90,6 +90,22 @@ groups:
           summary: "At this rate the disk of {{ $labels.instance }} is full within six hours"
           description: See docs/operations/disks.md#a-full-disk
 
+      - alert: GrainDbMemoryFull
+        expr: max by (job, instance) (graindb_memory_full) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is full, so it refuses writes"
+          description: See docs/operations/memory.md#full-memory
+
+      - alert: GrainDbMemoryLow
+        expr: |
+          sum by (job, instance) (graindb_memory_used_bytes) / sum by (job, instance) (graindb_memory_budget_bytes) > 0.85
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of its memory budget"
+          description: See docs/operations/memory.md#full-memory
+
       - alert: GrainDbClockOffset
         expr: max by (job, peer) (abs(graindb_clock_offset_seconds)) > 0.1
         for: 2m

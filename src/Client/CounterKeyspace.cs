@@ -21,7 +21,8 @@ public sealed class CounterKeyspace
     /// <param name="key">The counter.</param>
     /// <param name="by">What to add; can be negative.</param>
     /// <param name="idempotencyKey">
-    /// However often you increment with the same key within 24 hours, it counts once. By default every call counts.
+    /// However often you increment with the same key within the server's guarantee, ten minutes by default, it counts
+    /// once. Without a key every call counts.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="GrainDbException">

@@ -17,7 +17,8 @@ public sealed class TransactionRequest
     private Session? _firstSession;
 
     /// <summary>
-    /// Identifies the transaction: however often it is sent with the same key within 24 hours, it takes effect once.
+    /// Identifies the transaction: however often it is sent with the same key within the server's guarantee, ten
+    /// minutes by default, it takes effect once.
     /// Name one if your program may send it again after a crash. By default every call of
     /// <see cref="GrainDbClient.TransactAsync(TransactionRequest, CancellationToken)"/> is another transaction.
     /// </summary>

@@ -12,6 +12,16 @@ public static class OutOfMemory
     /// <summary>Why such a replica is not usable. A constant, because no memory may be left for a text.</summary>
     public const string Reason = "the node ran out of memory";
 
+    private static long _swallowed;
+
+    /// <summary>
+    /// Counts a failed allocation of which nobody can be told: there is no caller, and no memory for a log entry.
+    /// </summary>
+    public static void CountSwallowed() => Interlocked.Increment(ref _swallowed);
+
+    /// <summary>Returns how many this process has counted since the last call. The caller must report them.</summary>
+    public static long TakeSwallowed() => Interlocked.Exchange(ref _swallowed, 0);
+
     /// <summary>Whether a failed allocation is this exception, or has caused it.</summary>
     public static bool IsCause(Exception? exception)
     {

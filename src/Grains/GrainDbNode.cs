@@ -95,10 +95,13 @@ public static class GrainDbNode
         services.AddSingleton<LeaderHandover>();
         services.AddSingleton<FailedHeirs>();
         services.AddSingleton<ReturnedNodes>();
+        services.AddSingleton<IncomingCopies>();
+        services.AddSingleton<CopyRoom>();
         services.AddSingleton<SplitCatalog>();
         services.AddSingleton<RangeSplits>();
         services.AddPart<SplitFilling>();
         services.AddSingleton<RangeCalls>();
+        services.AddSingleton<MajorityCheck>();
         services.AddSingleton<ReadRouting>();
         services.AddSingleton<GarbageCollection>();
         services.AddSingleton<KeyspaceReplicas>();
@@ -125,6 +128,11 @@ public static class GrainDbNode
         services.TryAddSingleton(ReplicationOptions.Default);
         services.AddPart<NodeStorage>();
         services.AddPart<ClockWatch>();
+        services.AddSingleton(provider =>
+        {
+            var meta = new Lazy<MetaCache>(provider.GetRequiredService<MetaCache>);
+            return new RecordFormats(() => meta.Value.Current is { LogsStampTerms: true });
+        });
         services.AddPart<ReplicaHost>();
         services.AddSingleton<NodeReplicas>();
         services.AddPart<LeaderTicks>();
@@ -138,7 +146,9 @@ public static class GrainDbNode
         services.AddPart<DueSplits>();
         services.AddPart<NodeInstruments>();
         services.AddPart<DiskWatch>();
+        services.AddPart<MemoryWatch>();
         services.AddPart<RangeAvailability>();
+        services.AddSingleton<IdleGarbage>();
         services.AddPart<RangeMaintenance>();
         services.AddPart<DueCheckpoints>();
         services.AddPart<DatabaseMembership>();

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Server;
 
@@ -110,12 +109,8 @@ public sealed class LocalKeyspace<T>
 
     private Task<WriteResult> WriteAsync(KeyWrite write, CancellationToken cancellationToken)
     {
-        // With an idempotency key, the store repeats a write whose leader died. No other request has this key, so the
-        // hash need not tell requests apart.
-        var options = new WriteOptions(
-            WriteLevel.Quorum,
-            new IdempotencyStamp(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default)
-        );
+        // The store gives the write an id, by which it repeats it if its leader dies.
+        var options = new WriteOptions(WriteLevel.Quorum, Idempotency: null);
         return _node.RunAsync(
             () => _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken),
             cancellationToken

@@ -69,8 +69,10 @@ internal sealed record ClusterPlan
                 Enumerable.Range(1, options.Nodes).Select(number => (Name: $"{region}{number}", Region: region))
             )
             .ToList();
-        var storage = new StorageOptions();
-        storage.MemoryBudgetBytes /= nodes.Count;
+        var storage = new StorageOptions
+        {
+            MemoryBudgetBytes = StorageOptions.DefaultBudgetOf(nodes.Count) / nodes.Count,
+        };
         return new ClusterPlan
         {
             Nodes = [.. nodes.Select(node => (node.Name, 1.0))],

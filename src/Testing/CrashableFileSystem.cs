@@ -21,6 +21,9 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
     /// </summary>
     public Action<string, bool>? Disturbance { get; set; }
 
+    /// <summary>What the disk reports as free, whatever is written; null for the truth.</summary>
+    public long? ReportedFreeBytes { get; set; }
+
     /// <summary>The process is dead: the operating system gives its locks back.</summary>
     public void Crash()
     {
@@ -60,7 +63,7 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
 
     public void Rename(string from, string to) => Inner(from).Rename(from, to);
 
-    public long FreeBytes(string directory) => inner.FreeBytes(directory);
+    public long FreeBytes(string directory) => ReportedFreeBytes ?? inner.FreeBytes(directory);
 
     public IDisposable? TryLockDirectory(string directory)
     {

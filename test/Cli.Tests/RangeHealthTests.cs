@@ -46,4 +46,18 @@ public sealed class RangeHealthTests
 
         Assert.Equal(health, judge.Of(range));
     }
+
+    [Fact]
+    public void A_server_that_says_which_ranges_lack_replicas_is_believed()
+    {
+        var nodes = Enumerable
+            .Range(1, 3)
+            .Select(number => Json($$"""{"name":"n{{number}}","state":"active","version":"1"}"""));
+        var judge = new RangeHealth([.. nodes], Json("{}"));
+
+        Assert.False(judge.LacksReplicas(Json("""{"replicas":[{"node":"n1"}]}""")));
+        Assert.True(judge.LacksReplicas(Json("""{"lacksReplicas":true}""")));
+
+        static JsonElement Json(string text) => JsonSerializer.Deserialize<JsonElement>(text);
+    }
 }

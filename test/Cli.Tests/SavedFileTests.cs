@@ -79,6 +79,10 @@ public sealed class SavedFileTests
     [Theory]
     [InlineData("Prices\n\nkey,value\na,1", "Skipped 2 lines")]
     [InlineData("key,value,ttl\na,1,1h", "ignored ttl")]
+    [InlineData(
+        "key,value,a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q,r,s,t,u\n1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1,1",
+        "t, and more"
+    )]
     [InlineData("key,value\na,1\nTotal,1", "line of sums")]
     [InlineData("", "no rows")]
     public async Task What_may_be_a_surprise_is_said(string file, string remark) =>

@@ -155,6 +155,19 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         Assert.Equal((health == "healthy" ? 0 : 1, health), (run.ExitCode, run.Text.Split(':')[0]));
     }
 
+    [Fact]
+    public async Task Status_names_the_region_that_lacks_a_reader()
+    {
+        Answer("/v1/nodes", """{"nodes":[{"live":true}]}""");
+        Answer("/v1/ranges", """{"ranges":[{"replicas":[{"node":"0","state":"member"}],"lacksReadersIn":["us"]}]}""");
+        Answer("/v1/operations", """{"operations":[]}""");
+
+        var run = await User.RunAsync("status");
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Matches("degraded +no complete reader in us", run.Text);
+    }
+
     [Theory]
     [InlineData("eu us ap", "member", "healthy")]
     [InlineData("eu us ap", "unreachable", "degraded")]

@@ -173,7 +173,11 @@ public sealed class FailureTests(ClusterFixture fixture)
         )
         {
             if (!sendsKeys)
+            {
                 request.Headers.Remove("Idempotency-Key");
+                request.Headers.Remove("GrainDb-Idempotency-Lifetime");
+            }
+
             Requests++;
             var response = await base.SendAsync(request, cancellationToken);
             if (!response.IsSuccessStatusCode)

@@ -48,6 +48,31 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task A_drawn_key_is_brief_until_an_attempt_is_unanswered_and_a_given_key_never_is()
+    {
+        _script
+            .Then(Break)
+            .Then(Store)
+            .Then(() => Problem(HttpStatusCode.BadRequest, "invalid_request", "notApplied", isRetryable: false));
+
+        await PutAsync();
+        await FailAsync(() => _client.Counters("hits").IncrementAsync("n", 1, "mine", Ending));
+
+        Assert.Equal(["15000ms", null, null], _script.Lifetimes);
+    }
+
+    [Fact]
+    public async Task A_request_that_took_effect_is_not_called_unknown_after_a_lost_answer()
+    {
+        const string Code = "idempotency_answer_dropped";
+        _script
+            .Then(Break)
+            .Then(() => Problem(HttpStatusCode.InsufficientStorage, Code, "applied", isRetryable: false));
+
+        Assert.Equal((Code, Outcome.Applied), await FailAsync(PutAsync));
+    }
+
+    [Fact]
     public async Task Each_write_has_a_key_of_its_own()
     {
         _script.Then(Store).Then(Store);
@@ -272,6 +297,8 @@ public sealed class TransportTests : IDisposable
 
         public List<(string Host, string? IdempotencyKey, string? Timeout, string Body)> Seen { get; } = [];
 
+        public List<string?> Lifetimes { get; } = [];
+
         public Script Then(Func<HttpResponseMessage?> answer)
         {
             _answers.Enqueue(answer);
@@ -288,6 +315,7 @@ public sealed class TransportTests : IDisposable
             string? Header(string name) => request.Headers.TryGetValues(name, out var values) ? values.Single() : null;
             var body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
             Seen.Add((request.RequestUri!.Host, Header("Idempotency-Key"), Header("GrainDb-Timeout"), body));
+            Lifetimes.Add(Header("GrainDb-Idempotency-Lifetime"));
             if ((_answers.TryDequeue(out var answer) ? answer : _last)() is { } response)
                 return response;
             await Task.Delay(Timeout.Infinite, cancellationToken);

@@ -43,5 +43,7 @@ public sealed class StopTests
         await silo.StopAsync();
 
         Assert.True(call.Drained.Task.IsCompleted);
+        var warning = Assert.Single(silo.Get<WrittenLog>().Entries, entry => entry.Id == 9130).Message;
+        Assert.Contains("busy/busy", warning, StringComparison.Ordinal);
     }
 }

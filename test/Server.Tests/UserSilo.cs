@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Xunit;
 
@@ -49,6 +50,8 @@ public sealed class UserSilo : IAsyncLifetime
                 .ConfigureServices(services =>
                     services
                         .AddSingleton<IFatalErrorHandler>(FatalErrors)
+                        .AddSingleton<WrittenLog>()
+                        .AddSingleton<ILoggerProvider>(provider => provider.GetRequiredService<WrittenLog>())
                         .AddSingleton<SavedGrains>()
                         .AddSingleton<LongCall>()
                         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>

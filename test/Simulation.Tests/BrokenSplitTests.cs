@@ -18,9 +18,9 @@ public sealed class BrokenSplitTests
     [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Script.None), 1)]
     [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Script.None), 1)]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None), 1)]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None), 8)]
     [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Script.None), 34)]
-    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None), 20)]
+    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None), 18)]
     [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Script.GivenUp), 1)]
     public void An_error_is_noticed(string error, bool transactions, string script, int seed)
     {

@@ -11,13 +11,14 @@ public sealed class BrokenTransactionTests
     /// Noticed by Engine.Tests. Two who wait for each other do so for three seconds, then both give up: nothing is
     /// wrong with what they did. Nobody here is late by more than the time for which the abort at the anchor is
     /// remembered, so the deadline is never what stops him. Read-only transactions of the simulator do not ask the
-    /// other nodes for their clocks.
+    /// other nodes for their clocks. A request of recovery is too rarely later than a forgotten commit.
     /// </summary>
     private static readonly string[] NotHere =
     [
         nameof(TransactionFaults.AnchorWaits),
         nameof(TransactionFaults.NoDeadline),
         nameof(CoordinatorFaults.TrustOwnClock),
+        nameof(TransactionFaults.TrustLateAbort),
     ];
 
     [Theory]
@@ -26,19 +27,21 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Script.ClocksApart), 1)]
     [InlineData(nameof(TransactionFaults.NoRaise), nameof(Script.ClocksApart), 1)]
     [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Script.LateDecision), 13)]
-    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Script.ClocksApart), 2)]
-    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Script.None), 32)]
+    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Script.ClocksApart), 3)]
+    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Script.None), 512)]
     [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Script.None), 1)]
     [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Script.None), 1)]
-    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Script.LateDecision), 9)]
+    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Script.LateDecision), 3)]
     [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Script.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.SettleEarly), nameof(Script.None), 2)]
     [InlineData(nameof(CoordinatorFaults.AckBeforeDecision), nameof(Script.None), 1)]
     [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Script.None), 1)]
     [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Script.LateDecision), 42)]
+    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Script.LateDecision), 36)]
     [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Script.None), 82)]
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None), 17)]
+    [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Script.None), 1)]
+    [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Script.ClocksApart), 5)]
     public void An_error_is_noticed(string error, string script, int seed)
     {
         using var made = DeliberateErrors.Make(
@@ -47,7 +50,13 @@ public sealed class BrokenTransactionTests
                 : typeof(CoordinatorFaults),
             error
         );
-        SeedSearch.Notices(error, seed, new RunOptions { Transactions = true, Script = Enum.Parse<Script>(script) });
+        var options = new RunOptions
+        {
+            Transactions = true,
+            Script = Enum.Parse<Script>(script),
+            Histories = error == nameof(TransactionFaults.HistoryPastIntent),
+        };
+        SeedSearch.Notices(error, seed, options);
     }
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.NoRestartWait), nameof(Script.StaleLease), 1)]
     [InlineData(nameof(ReplicationFaults.AnyRelease), nameof(Script.LateRelease), 7)]
     [InlineData(nameof(ReplicationFaults.NoSelfPromise), nameof(Script.None), 135)]
-    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Script.None), 14)]
+    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Script.None), 24)]
     [InlineData(nameof(ReplicationFaults.AckLastLsn), nameof(Script.LooseEnd), 1)]
     [InlineData(nameof(ReplicationFaults.CommitUnverified), nameof(Script.None), 7)]
     [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Script.None), 2)]

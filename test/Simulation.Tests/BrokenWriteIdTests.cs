@@ -11,7 +11,7 @@ public sealed class BrokenWriteIdTests
     [Theory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 188)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 257)]
     [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 41)]
     [InlineData(nameof(WriteIdFaults.TrustRefusal), 1)]
     public void An_error_is_noticed(string error, int seed)

@@ -38,6 +38,17 @@ public sealed class EventualTests
     }
 
     [Fact]
+    public void No_seed_with_tiny_bounds_breaks_a_promise()
+    {
+        var results = Run(Few, EventualCourse.None, policy: null, isTiny: true);
+        var violations = results
+            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+            .ToList();
+        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
+        Progress.Exceeds(Few * 30, results.Sum(result => result.Succeeded), "operations succeeded");
+    }
+
+    [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var results = Run(Few, EventualCourse.Regions, policy: null);
@@ -88,7 +99,7 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualCourse.Crowd), Lost, 131)]
     [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost, 11)]
     [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost, 3)]
-    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums, 7)]
+    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums, 26)]
     public void An_error_is_noticed(string error, string course, string says, int seed) =>
         IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says, seed);
 
@@ -122,12 +133,17 @@ public sealed class EventualTests
         );
     }
 
-    private static List<EventualRunResult> Run(int many, EventualCourse? course, ConflictPolicy? policy) =>
+    private static List<EventualRunResult> Run(
+        int many,
+        EventualCourse? course,
+        ConflictPolicy? policy,
+        bool isTiny = false
+    ) =>
         [
             .. Enumerable
                 .Range(Effort.FirstSeed, many)
                 .AsParallel()
-                .Select(seed => EventualRun.One(seed, course, policy, Trace.None))
+                .Select(seed => EventualRun.One(seed, course, policy, Trace.None, isTiny))
                 .OrderBy(result => result.Seed),
         ];
 

@@ -30,5 +30,5 @@ internal static class SeedSearch
 
     /// <summary>The same for runs of a cluster of strong ranges.</summary>
     public static void Notices(string error, int knownSeed, RunOptions options) =>
-        Notices(error, knownSeed, seed => Run.One(seed, options, Core.Trace.None).Violations.Count > 0);
+        Notices(error, knownSeed, seed => Run.One(seed, options.Plain(), Core.Trace.None).Violations.Count > 0);
 }

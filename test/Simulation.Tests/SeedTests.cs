@@ -41,6 +41,27 @@ public sealed class SeedTests
         Progress.Exceeds(WithTransactions * 35, summary.Committed, "transactions committed");
     }
 
+    [Fact]
+    public void No_seed_with_tiny_bounds_breaks_a_promise()
+    {
+        var seeds = Effort.Of(8, 200);
+        var violations = new List<string>();
+        var summary = Seeds.Run(
+            Effort.FirstSeed,
+            seeds,
+            new RunOptions
+            {
+                TinyBounds = true,
+                Transactions = true,
+                Script = Script.None,
+            },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
+    }
+
     /// <summary>
     /// In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being
     /// replaced.
@@ -51,7 +72,7 @@ public sealed class SeedTests
     public void A_replica_that_finds_in_the_best_log_that_it_was_replaced_does_not_lead(int seed, bool? splits)
     {
         var violations = new List<string>();
-        Seeds.Run(seed, 1, new RunOptions { Splits = splits }, keepsGoing: false, result =>
+        Seeds.Run(seed, 1, new RunOptions { Splits = splits }.Plain(), keepsGoing: false, result =>
             violations.AddRange(result.Violations)
         );
         Assert.Empty(violations);
@@ -68,7 +89,7 @@ public sealed class SeedTests
             Splits = true,
             Script = Script.None,
         };
-        Seeds.Run(99_729_193, 1, options, keepsGoing: false, result => violations.AddRange(result.Violations));
+        Seeds.Run(99_729_193, 1, options.Plain(), keepsGoing: false, result => violations.AddRange(result.Violations));
         Assert.Empty(violations);
     }
 
@@ -114,6 +135,24 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(WithTransactions * 2, summary.Moves, "steps of moves");
+    }
+
+    /// <summary>A refused write has no effect, and followers that stopped applying catch up.</summary>
+    [Fact]
+    public void No_seed_with_tiny_memory_breaks_a_promise()
+    {
+        var seeds = Effort.Of(10, 200);
+        var violations = new List<string>();
+        var summary = Seeds.Run(
+            Effort.FirstSeed,
+            seeds,
+            new RunOptions { TinyMemory = true, Script = Script.None },
+            keepsGoing: false,
+            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Progress.Exceeds(seeds * 5, summary.RefusedForMemory, "writes were refused");
+        Progress.Exceeds(seeds * 20, summary.Succeeded + summary.Committed, "operations and transactions succeeded");
     }
 
     [Fact]

@@ -38,6 +38,9 @@ internal sealed record RunResult(
 {
     /// <summary>Reads with a bound on staleness that readers served.</summary>
     public int ReadsAtReaders { get; init; }
+
+    /// <summary>Attempts of plain writes that were refused for lack of memory.</summary>
+    public int RefusedForMemory { get; init; }
 }
 
 /// <summary>
@@ -57,7 +60,11 @@ internal static class Run
     public static RunResult One(int seed, RunOptions options, Trace trace)
     {
         var world = new World(seed, trace);
-        var profile = Profile.Draw(world.NewRandom("profile"), options).WithAnyTransfers(world.NewRandom("transfers"));
+        var profile = Profile
+            .Draw(world.NewRandom("profile"), options)
+            .WithAnyTransfers(world.NewRandom("transfers"))
+            .WithAnyBounds(world.NewRandom("bounds"), options);
+        profile = profile with { Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")) };
         var cluster = new SimulatedCluster(world, profile);
         var clients = Enumerable
             .Range(1, profile.Clients)
@@ -68,15 +75,21 @@ internal static class Run
             .Select(number => new TransactionClient(cluster, number))
             .ToList();
         var feeds = Enumerable.Range(1, profile.Feeds).Select(number => new FeedReader(cluster, number)).ToList();
+        var historian =
+            (options.Histories ?? world.NewRandom("histories").Next(3) == 0) ? new HistoryReader(cluster) : null;
         var troubles = new Troublemaker(cluster);
         _ = new ScriptRunner(cluster);
         cluster.Splitter = new Splitter(cluster, troubles);
         cluster.Rebalancer = new Rebalancer(cluster, troubles);
         cluster.Readers = profile.HasRegions ? new ReaderKeeper(cluster) : null;
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
+        if (profile.Script == Script.None && options.WantsTinyMemory(world.NewRandom("memory")))
+            SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
+                cluster.AreThingsBreaking
+            );
         world.RunUntil(() => false, profile.Duration);
         troubles.Mend();
-        var intentsWithin = IntentsWithin + profile.TransferAllowance;
+        var intentsWithin = IntentsWithin + profile.TransferAllowance + profile.SettlingAllowance;
         var restWithin = RestWithin + profile.TransferAllowance;
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
         if (
@@ -111,7 +124,7 @@ internal static class Run
 
         var violations = new List<string>(world.Failures);
         if (violations.Count == 0)
-            Judge(cluster, feeds, violations);
+            Judge(cluster, feeds, historian, violations);
         violations.AddRange(bounded?.Judge(cluster.History.Snapshot()) ?? []);
         return new RunResult(
             seed,
@@ -127,6 +140,7 @@ internal static class Run
         )
         {
             ReadsAtReaders = bounded?.AtReaders ?? 0,
+            RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };
     }
 
@@ -165,7 +179,12 @@ internal static class Run
             : null;
     }
 
-    private static void Judge(SimulatedCluster cluster, List<FeedReader> feeds, List<string> violations)
+    private static void Judge(
+        SimulatedCluster cluster,
+        List<FeedReader> feeds,
+        HistoryReader? historian,
+        List<string> violations
+    )
     {
         var versions = new Dictionary<string, IReadOnlyList<KeyVersion>>();
         foreach (var range in cluster.Ranges)
@@ -189,9 +208,12 @@ internal static class Run
             bool IsHere(string key) => range.Descriptor.Contains(Encoding.UTF8.GetBytes(key));
         }
 
+        foreach (var node in cluster.Nodes.Where(node => node.IsUp))
+            node.CheckMemory();
         violations.AddRange(cluster.World.Failures);
         var operations = cluster.History.Snapshot();
         violations.AddRange(VersionsChecker.Check(operations, versions).Select(violation => $"{violation}"));
+        violations.AddRange(historian?.Judge(versions) ?? []);
         violations.AddRange(LinearizabilityChecker.Check(operations).Select(violation => $"{violation}"));
         violations.AddRange(
             feeds.SelectMany(feed => new FeedJudge(cluster, range => Resting(cluster, range)!.Replica).Judge(feed))

@@ -24,6 +24,30 @@ internal sealed record RunOptions
     /// </summary>
     public bool Regions { get; init; }
 
+    /// <summary>Whether nodes get tiny memory; null for in some runs. Not in runs that follow a course.</summary>
+    public bool? TinyMemory { get; init; }
+
+    /// <summary>Whether bounds are tiny; null for in some runs.</summary>
+    public bool? TinyBounds { get; init; }
+
+    /// <summary>Whether a client reads histories of keys; null for in some runs.</summary>
+    public bool? Histories { get; init; }
+
+    /// <summary>
+    /// The same without tiny bounds, tiny memory and histories, unless they were asked for. For a seed that is known to show
+    /// something else.
+    /// </summary>
+    public RunOptions Plain() =>
+        this with
+        {
+            TinyBounds = TinyBounds ?? false,
+            Histories = Histories ?? false,
+            TinyMemory = TinyMemory ?? false,
+        };
+
+    /// <summary>Whether nodes get tiny memory budgets in a run.</summary>
+    public bool WantsTinyMemory(Random random) => TinyMemory ?? random.Next(5) == 0;
+
     /// <summary>Whether nodes join and are drained in a run.</summary>
     public bool WantsMoves(Random random) => Moves ?? random.Next(3) == 0;
 

@@ -26,6 +26,8 @@ internal sealed class SeedsSummary
     public long Events { get; set; }
 
     public long ReadsAtReaders { get; set; }
+
+    public long RefusedForMemory { get; set; }
 }
 
 /// <summary>Runs many seeds, one per core at a time; each for itself is a single thread.</summary>
@@ -59,6 +61,7 @@ internal static class Seeds
                     summary.Splits += result.Splits;
                     summary.Moves += result.Moves;
                     summary.ReadsAtReaders += result.ReadsAtReaders;
+                    summary.RefusedForMemory += result.RefusedForMemory;
                     summary.Events += result.Events;
                     if (result.Violations.Count == 0)
                         return;

@@ -33,7 +33,7 @@ internal sealed class AuditMiddleware(RequestDelegate next, IAuditLog log)
         var target = Secrets.Redact(context.Request.Path.ToUriComponent());
         var entry = await log.BeginAsync(
             action,
-            target[..Math.Min(target.Length, MaxTargetLength)],
+            target.Length <= MaxTargetLength ? target : target[..(MaxTargetLength - 1)] + "…",
             Caller.Of(context)!.Key,
             context.Connection.RemoteIpAddress?.ToString()
         );

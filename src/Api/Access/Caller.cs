@@ -50,6 +50,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
         request with
         {
             Writes = [.. request.Writes.Select(each => each with { Write = Sign(each.Write) })],
+            Owner = key.Id,
         };
 
     /// <summary>Whether the caller may learn that a keyspace exists.</summary>
@@ -119,7 +120,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
                 Keys = [.. failure.Keys.Where(named => Covers(named.Keyspace, named.Key.Span))],
             };
 
-    public bool Owns(TransactionId transaction) => TransactionOwner.Owns(key.Id, transaction);
+    public bool Owns(TransactionId transaction) => keys.Owns(key.Id, transaction);
 
     public void RequireOwn(TransactionId transaction)
     {

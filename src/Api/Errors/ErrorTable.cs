@@ -220,7 +220,16 @@ internal static class ErrorTable
             "overloaded",
             429,
             "Overloaded",
-            "The node has too many requests. Nothing was applied. Retry after the time in Retry-After, with jitter."
+            "The node has too many requests, or the range has no room for another Idempotency-Key. "
+                + "Nothing was applied. Retry after the time in Retry-After, with jitter."
+        ),
+        NotApplied(
+            ErrorCode.MemoryFull,
+            "memory_full",
+            503,
+            "The memory is full",
+            "A node has no memory for more data. Nothing was applied, and reads continue. "
+                + "Writes pass again after the operator has made room, or a retention has passed."
         ),
         NotApplied(
             ErrorCode.Unavailable,
@@ -312,6 +321,15 @@ internal static class ErrorTable
             "The key or id belongs to another request",
             "An Idempotency-Key belongs to one request, and the id of a saga or order to one start. "
                 + "The detail says which one was used again. Nothing was applied. Use a new one."
+        ),
+        new(
+            ErrorCode.IdempotencyAnswerDropped,
+            "idempotency_answer_dropped",
+            507,
+            Outcome.Applied,
+            "The request has taken effect, and its answer is gone",
+            "An earlier request with this Idempotency-Key took effect, and its answer was dropped for lack of room. "
+                + "Do not send it again with a new key. The detail has its commit timestamp, at which you can read."
         ),
         NotApplied(
             ErrorCode.NotAnInteger,

@@ -8,9 +8,15 @@ internal static class IdempotencyDocs
 {
     private const string KeyText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
-        + "If you repeat the request with the same key within 24 hours, it does not take effect again, and you get "
-        + "the original answer. Another request with the same key is refused if its first write is in the same range. "
-        + "Only requests that took effect are stored.";
+        + "If you repeat the request with the same key within ten minutes (the setting IdempotencySeconds), it does "
+        + "not take effect again. You get the original answer, or idempotency_answer_dropped if a large one was "
+        + "dropped. The key stays up to 24 hours while there is room. A range that has no room for a new key refuses "
+        + "the request with overloaded. Another request with the same key is refused if its first write is in the "
+        + "same range. Only requests that took effect are stored.";
+
+    private const string LifetimeText =
+        "From 1s to 2m. The Idempotency-Key is guaranteed for this time only, and then stays while there is room. "
+        + "For clients that send many keys, and repeat a request only for seconds.";
 
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
@@ -19,7 +25,8 @@ internal static class IdempotencyDocs
         + "If the body has an id, this key has no effect, because the id identifies the request.";
 
     public static TBuilder WithIdempotency<TBuilder>(this TBuilder builder)
-        where TBuilder : IEndpointConventionBuilder => builder.WithIdempotency(KeyText);
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithIdempotency(KeyText).WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText);
 
     /// <summary>For routes that start a saga or an order, which have an id.</summary>
     public static TBuilder WithIdempotencyBesideId<TBuilder>(this TBuilder builder)

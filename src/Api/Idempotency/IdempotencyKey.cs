@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -22,27 +23,34 @@ internal static class IdempotencyKey
 {
     public const string Header = "Idempotency-Key";
 
+    /// <summary>Says that the client needs the key for a short time only.</summary>
+    public const string LifetimeHeader = "GrainDb-Idempotency-Lifetime";
+
     /// <summary>Response header of a repeated request that had already taken effect.</summary>
     public const string ReplayHeader = "GrainDb-Idempotent-Replay";
 
     /// <summary>Reads the key; null when the request has none.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">
-    /// The key is empty, too long, or not printable ASCII.
+    /// The key is empty, too long, or not printable ASCII, or its lifetime is invalid.
     /// </exception>
-    public static string? Read(HttpContext context)
+    public static SentKey? Read(HttpContext context)
     {
+        var lifetime = Headers.Single(context.Request.Headers, LifetimeHeader) is { } text
+            ? Duration.Read(LifetimeHeader, text, TimeSpan.FromSeconds(1), TransactionLimits.MaxIdempotencyLifetime)
+            : TimeSpan.Zero;
         if (Headers.Single(context.Request.Headers, Header) is not { } key)
-            return null;
+            return lifetime == TimeSpan.Zero ? null : throw BadInput.Request($"{LifetimeHeader} needs an {Header}.");
         if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
             key = bare;
         if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)
             throw BadInput.Request(
                 $"{Header} has {key.Length} characters; it must have 1 to {TransactionLimits.MaxIdempotencyKeyLength}."
             );
-        return key.AsSpan().ContainsAnyExceptInRange(' ', '~')
-                ? throw BadInput.Request($"{Header} has characters other than printable ASCII.")
-            : Caller.Of(context)?.ScopeDigest is { } scopes ? InScopes(scopes, key)
-            : key;
+        if (key.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            throw BadInput.Request($"{Header} has characters other than printable ASCII.");
+        return Caller.Of(context)?.ScopeDigest is { } scopes
+            ? new(InScopes(scopes, key), lifetime, BinaryPrimitives.ReadUInt32LittleEndian(scopes))
+            : new(key, lifetime, Scope: 0);
     }
 
     /// <summary>
@@ -74,6 +82,8 @@ internal static class IdempotencyKey
     {
         if (headers.ContainsKey(Header))
             throw BadInput.Request($"This route does not support {Header}: {why}");
+        if (headers.ContainsKey(LifetimeHeader))
+            throw BadInput.Request($"This route does not support {LifetimeHeader}: {why}");
     }
 
     /// <summary>

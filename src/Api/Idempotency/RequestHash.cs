@@ -20,13 +20,13 @@ internal sealed class RequestHash
     public RequestHash(string operation) => Add(operation);
 
     public static IdempotencyStamp? Stamp(
-        string? key,
+        SentKey? key,
         string operation,
         string subject,
         ReadOnlySpan<byte> body = default
     ) => key is null ? null : Stamp(key, new RequestHash(operation).Add(subject).Add(body));
 
-    public static IdempotencyStamp? Stamp(string? key, string keyspace, KeyWrite write)
+    public static IdempotencyStamp? Stamp(SentKey? key, string keyspace, KeyWrite write)
     {
         if (key is null)
             return null;
@@ -41,7 +41,7 @@ internal sealed class RequestHash
         return Stamp(key, hash);
     }
 
-    public static IdempotencyStamp? Stamp(string? key, string keyspace, EventualWrite write)
+    public static IdempotencyStamp? Stamp(SentKey? key, string keyspace, EventualWrite write)
     {
         if (key is null)
             return null;
@@ -68,8 +68,13 @@ internal sealed class RequestHash
         return Stamp(key, hash);
     }
 
-    private static IdempotencyStamp Stamp(string key, RequestHash hash) =>
-        new(key, hash.Finish(), default) { OtherKey = IdempotencyKey.OtherFormOf(key) };
+    private static IdempotencyStamp Stamp(SentKey key, RequestHash hash) =>
+        new(key.Text, hash.Finish(), default)
+        {
+            OtherKey = IdempotencyKey.OtherFormOf(key.Text),
+            Lifetime = key.Lifetime,
+            Scope = key.Scope,
+        };
 
     public RequestHash Add(string text) => Add(Encoding.UTF8.GetBytes(text));
 

@@ -79,15 +79,18 @@ internal sealed class BatchApi(
     /// Gives each write its own key, and the hash of the whole batch, so that operations of another batch do not count
     /// as repetitions.
     /// </summary>
-    private static void SetStamps(List<BatchStep> steps, string key, byte[] body)
+    private static void SetStamps(List<BatchStep> steps, SentKey key, byte[] body)
     {
-        var other = IdempotencyKey.OtherFormOf(key);
+        var other = IdempotencyKey.OtherFormOf(key.Text);
         for (var i = 0; i < steps.Count; i++)
         {
             if (!steps[i].IsWrite)
                 continue;
             var stamp = RequestHash.Stamp(
-                IdempotencyKey.OfStep(key, i),
+                key with
+                {
+                    Text = IdempotencyKey.OfStep(key.Text, i),
+                },
                 "POST /v1/batch",
                 i.ToString(CultureInfo.InvariantCulture),
                 body

@@ -19,7 +19,7 @@ internal readonly record struct KeyRequest(
     Timestamp Session,
     ReadConsistency Consistency,
     WriteLevel Level,
-    string? IdempotencyKey
+    Idempotency.SentKey? IdempotencyKey
 )
 {
     public const string Key64Parameter = "key64";
@@ -95,7 +95,7 @@ internal readonly record struct KeyRequest(
             );
     }
 
-    private static string? ReadIdempotencyKey(HttpContext context, bool write, TransactionId transaction)
+    private static Idempotency.SentKey? ReadIdempotencyKey(HttpContext context, bool write, TransactionId transaction)
     {
         if (write && transaction.IsNone)
             return Idempotency.IdempotencyKey.Read(context);

@@ -46,6 +46,7 @@ internal static class KeyspaceRoutes
             .WithPath("name", $"The name. It must be {KeyspaceName.Rule}.")
             .WithJsonBody(typeof(KeyspaceBody), required: false)
             .WithIdempotency()
+            .WithErrors(ErrorCode.IdempotencyAnswerDropped)
             .WithAnswer(StatusCodes.Status201Created, "Created.", typeof(KeyspaceView))
             .WithAnswer(
                 StatusCodes.Status200OK,
@@ -72,6 +73,7 @@ internal static class KeyspaceRoutes
             .WithPath("name", "Its name.")
             .WithJsonBody(typeof(KeyspaceBody), required: true)
             .WithIdempotency()
+            .WithErrors(ErrorCode.IdempotencyAnswerDropped)
             .WithAnswer(StatusCodes.Status200OK, "The changed keyspace.", typeof(KeyspaceView))
             .WithErrors([
                 .. Calls,
@@ -89,6 +91,7 @@ internal static class KeyspaceRoutes
             .WithPath("name", "Its name.")
             .WithQuery(KeyspacesApi.ConfirmParameter, "The name again, as a confirmation.", required: true)
             .WithIdempotency()
+            .WithErrors(ErrorCode.IdempotencyAnswerDropped)
             .WithAnswer(
                 StatusCodes.Status204NoContent,
                 "The keyspace is deleted. The nodes delete its files in the background."

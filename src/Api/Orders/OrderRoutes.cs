@@ -40,7 +40,7 @@ internal static class OrderRoutes
                 typeof(OrderView)
             )
             .WithResponseHeader("Location", "The order.")
-            .WithErrors([.. Calls, .. Bodies, ErrorCode.RegionNotFound]);
+            .WithErrors([.. Calls, .. Bodies, ErrorCode.MemoryFull, ErrorCode.RegionNotFound]);
         routes
             .Map("GET", "/v1/orders/{id}", operations.Endpoint("order_get", orders.GetAsync))
             .Described()
@@ -131,6 +131,7 @@ internal static class OrderRoutes
             .WithPath(StockApi.NameParameter, $"Its name: {NameRule}.")
             .WithJsonBody(body, required: true)
             .WithIdempotency()
+            .WithErrors(ErrorCode.IdempotencyAnswerDropped)
             .WithAnswer(StatusCodes.Status201Created, "Created.", view)
             .WithAnswer(StatusCodes.Status200OK, "Replaced.", view)
             .WithErrors([.. Calls, .. Bodies]);

@@ -39,7 +39,7 @@ internal sealed class OrdersApi(ISagaStore sagas, ApiOptions options, NodeStop s
     {
         QueryParameters.Read(context);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
-        var key = IdempotencyKey.Read(context);
+        var key = IdempotencyKey.Read(context)?.Text;
         var body = await JsonBody.ReadAsync(context, OrderBodyJson.Default.OrderBody, options.MaxRequestBytes);
         var input = OrderBinder.Bind(body);
         var region = KeyedSagas.RegionOf(sagas, body.Region, body.Id, key);

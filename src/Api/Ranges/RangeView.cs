@@ -130,6 +130,14 @@ public sealed record RangeView
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? LacksReplicas { get; init; }
 
+    [Description("The regions in which its rule names a reader, and which have no complete copy. Absent if none.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? LacksReadersIn { get; init; }
+
+    [Description("The node that has refused room for its split or a new replica in the last minute. Else absent.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? WaitingFor { get; init; }
+
     internal static RangeView Of(RangeStatus status)
     {
         var range = status.Descriptor;
@@ -155,6 +163,8 @@ public sealed record RangeView
             GcThreshold = status.Family == KeyspaceFamily.Strong ? status.GcThreshold.ToString() : null,
             Configuration = ConfigurationView.Of(status.Configuration),
             LacksReplicas = status.LacksReplicas ? true : null,
+            LacksReadersIn = status.LacksReadersIn,
+            WaitingFor = status.WaitingFor,
             Replicas =
             [
                 .. status.Replicas.Select(replica =>

@@ -33,6 +33,9 @@ public sealed class ApiOptions
     /// </summary>
     public IReadOnlyDictionary<string, string> EffectiveConfiguration { get; set; } = new Dictionary<string, string>();
 
+    /// <summary>The memory for the bodies of operations that run, with their copies.</summary>
+    internal long TransitBytes { get; set; } = long.MaxValue;
+
     /// <summary>Whether every request needs an API key.</summary>
     internal bool RequiresKeys { get; set; }
 

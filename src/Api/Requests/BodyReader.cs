@@ -71,6 +71,8 @@ internal static class BodyReader
             result.Buffer.CopyTo(bytes.AsSpan(filled));
             filled += (int)more;
             reader.AdvanceTo(result.Buffer.End);
+            if (context.Features.Get<OpenEndedBody>() is { } share)
+                await share.ContinueAsync(filled);
             if (!result.IsCompleted)
                 continue;
             await SocketThreadMiddleware.LeaveAsync();

@@ -12,9 +12,15 @@ namespace GrainDb.Api.Ring;
 /// <param name="Nodes">The nodes.</param>
 public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
 {
-    /// <summary>A sentence for each setting that must be the same on all live nodes, and is not.</summary>
+    /// <summary>
+    /// A sentence for each node whose memory is full, and for each setting that must be the same on all live nodes, and
+    /// is not.
+    /// </summary>
     public IReadOnlyList<string> Warnings =>
-        SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings)));
+        [
+            .. Nodes.Select(node => node.MemoryFull).OfType<string>(),
+            .. SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings))),
+        ];
 }
 
 internal sealed class RingApi(IClusterView cluster, ApiOptions options)

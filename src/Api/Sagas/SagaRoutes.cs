@@ -108,6 +108,7 @@ internal static class SagaRoutes
             .WithIdempotencyBesideId()
             .WithErrors([
                 .. Writes,
+                ErrorCode.MemoryFull,
                 ErrorCode.SagaDefinitionNotFound,
                 ErrorCode.IdempotencyMismatch,
                 ErrorCode.RegionNotFound,

@@ -26,7 +26,7 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
     {
         QueryParameters.Read(context);
         var headers = context.Request.Headers;
-        var key = IdempotencyKey.Read(context);
+        var key = IdempotencyKey.Read(context)?.Text;
         var body = JsonBody.Parse(
             await SagaRequest.ReadBodyAsync(context, options.MaxRequestBytes, isRequired: true),
             SagaBodyJson.Default.SagaStartBody

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace GrainDb.Api.Telemetry;
 
@@ -10,11 +12,19 @@ namespace GrainDb.Api.Telemetry;
 internal delegate ValueTask<Failure?> Operation(HttpContext context);
 
 /// <summary>
-/// Runs data operations: limits how many run at once, writes failures as problem documents, and measures the duration.
-/// The routes are plain request delegates, because parameter binding by reflection would cost more than the operation.
+/// Runs data operations: limits their number and the bytes of their bodies, writes failures as problem documents, and
+/// measures the duration. The routes are plain request delegates, because parameter binding by reflection would cost
+/// more than the operation.
 /// </summary>
-internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
+internal sealed class Operations(ApiOptions options, ApiInstruments instruments, TimeProvider time)
 {
+    /// <summary>A body is also in memory as a record, in a batch, and in the messages to the other replicas.</summary>
+    private const int CopiesOfBody = 4;
+
+    /// <summary>The limit of operations is enough for bodies up to this size.</summary>
+    private const int UncountedBodyBytes = 1024;
+
+    private readonly TransitRoom _transit = new(options.TransitBytes / CopiesOfBody, time);
     private int _running;
 
     public RequestDelegate Endpoint(string name, Operation operation) => context => RunAsync(name, operation, context);
@@ -22,13 +32,24 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
     private async Task RunAsync(string name, Operation operation, HttpContext context)
     {
         var started = Stopwatch.GetTimestamp();
+        var (wanted, taken) = (CountedBytes(context.Request.ContentLength), 0L);
+        var openEnded = AttachIfOpenEnded(context);
         Failure? failure;
         try
         {
-            failure =
-                Interlocked.Increment(ref _running) > options.MaxConcurrentOperations
-                    ? Overloaded()
-                    : await operation(context);
+            if (Interlocked.Increment(ref _running) > options.MaxConcurrentOperations)
+            {
+                failure = Overloaded();
+            }
+            else if (wanted > 0 && !await _transit.TakeAsync(wanted))
+            {
+                failure = _transit.Refusal();
+            }
+            else
+            {
+                taken = wanted;
+                failure = await operation(context);
+            }
         }
         catch (GrainDbException exception)
         {
@@ -42,6 +63,9 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
         finally
         {
             Interlocked.Decrement(ref _running);
+            taken += openEnded?.Taken ?? 0;
+            if (taken > 0)
+                _transit.Give(taken);
         }
 
         if (failure is not null)
@@ -53,6 +77,24 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments)
         }
 
         instruments.Record(name, failure, started);
+    }
+
+    /// <summary>A body that is too long is refused without being read.</summary>
+    private long CountedBytes(long? length) =>
+        length > UncountedBodyBytes && length <= Math.Max(options.MaxValueBytes, options.MaxRequestBytes)
+            ? length.Value
+            : 0;
+
+    private OpenEndedBody? AttachIfOpenEnded(HttpContext context)
+    {
+        if (
+            context.Request.ContentLength is not null
+            || context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: true }
+        )
+            return null;
+        var body = new OpenEndedBody(_transit);
+        context.Features.Set(body);
+        return body;
     }
 
     private Failure Overloaded() =>

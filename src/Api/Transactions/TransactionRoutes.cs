@@ -60,6 +60,7 @@ internal static class TransactionRoutes
             .Described()
             .WithName("beginTransaction")
             .WithSummary("Begin a transaction")
+            .WithHeader(KeyRequest.SessionHeader, "The session's token. The snapshot begins above it.")
             .WithDescription("Begins an interactive transaction over any keys of strong keyspaces.")
             .WithJsonBody(typeof(TransactionBody), required: false)
             .WithAnswer(
@@ -108,6 +109,7 @@ internal static class TransactionRoutes
                 .. Open,
                 ErrorCode.VersionMismatch,
                 ErrorCode.KeyspaceNotFound,
+                ErrorCode.MemoryFull,
                 ErrorCode.Corruption,
             ]);
 
@@ -232,12 +234,14 @@ internal static class TransactionRoutes
             .WithIdempotency()
             .WithErrors([
                 .. KeyRouteDocs.ReadErrors,
+                ErrorCode.IdempotencyAnswerDropped,
                 .. Bodies,
                 ErrorCode.Forbidden,
                 ErrorCode.ValueTooLarge,
                 ErrorCode.TransactionConflict,
                 ErrorCode.TransactionTooLarge,
                 ErrorCode.NotAnInteger,
+                ErrorCode.MemoryFull,
             ]);
 
     private static IEndpointConventionBuilder Map(

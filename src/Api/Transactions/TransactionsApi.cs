@@ -47,9 +47,16 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     public async ValueTask<Failure?> FindAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: "reads change nothing.");
-        if (await transactions.FindAsync(request.Transaction, request.Timeout, context.RequestAborted) is not { } view)
+        var caller = Caller.Of(context);
+        var view = await transactions.FindAsync(
+            request.Transaction,
+            caller?.Key.Id,
+            request.Timeout,
+            context.RequestAborted
+        );
+        if (view is null)
             return TransactionRequest.NotFound(request.Transaction);
-        if (Caller.Of(context)?.Owns(view.Id) == false)
+        if (caller?.Owns(view.Id) == false)
             view = view with { Reason = null }; // it can name the owner's keyspaces
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.WriteAsJsonAsync(TransactionState.Of(view), context.RequestAborted);
@@ -64,6 +71,7 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
         var result = await transactions.CommitAsync(
             request.Transaction,
+            Caller.Of(context)?.Key.Id,
             stamp,
             request.Timeout,
             context.RequestAborted
@@ -82,10 +90,13 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: "you can repeat a rollback without it.");
         await RequireNoBodyAsync(context);
-        if (
-            await transactions.RollbackAsync(request.Transaction, request.Timeout, context.RequestAborted) is
-            { } failure
-        )
+        var failure = await transactions.RollbackAsync(
+            request.Transaction,
+            Caller.Of(context)?.Key.Id,
+            request.Timeout,
+            context.RequestAborted
+        );
+        if (failure is not null)
             return failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;

@@ -30,13 +30,17 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
         .. list.Items("keyspacesWithFewReplicas").Select(keyspace => keyspace.GetString()),
     ];
 
+    /// <summary>Only a server that tells the versions of nodes also tells which ranges lack replicas.</summary>
+    private readonly bool _serverJudges = nodes.Exists(node => node.Text("version").Length > 0);
+
     public static bool Works(JsonElement replica) => replica.Text("state") is "idle" or "member";
 
     /// <summary>Whether a range still has the one replica with which its database began.</summary>
     public bool LacksReplicas(JsonElement range) =>
-        Voters(range) is [var first, ..] and { Count: < UsualReplicas }
-        && _withEnoughNodes.Contains(NodeOf(first))
-        && !_askedForFew.Contains(range.Text("keyspace"));
+        _serverJudges ? range.Flag("lacksReplicas") : SeemsToLackReplicas(range);
+
+    /// <summary>The regions that should have a reader of a range, and have no complete one.</summary>
+    public static List<JsonElement> LacksReadersIn(JsonElement range) => range.Items("lacksReadersIn");
 
     public string Of(JsonElement range)
     {
@@ -48,11 +52,16 @@ internal sealed class RangeHealth(List<JsonElement> nodes, JsonElement list)
         var voters = configuration.Items("voters") is { Count: > 0 } known ? known : Voters(range);
         if (!HasMajority(voters) || (configuration.Flag("joint") && !HasMajority(configuration.Items("outgoing"))))
             return Unavailable;
-        return replicas.TrueForAll(Works) && !LacksReplicas(range) ? Healthy : Degraded;
+        return replicas.TrueForAll(Works) && !LacksReplicas(range) && LacksReadersIn(range) is [] ? Healthy : Degraded;
 
         bool HasMajority(List<JsonElement> members) =>
             members.Select(NodeOf).Count(working.Contains) > members.Count / 2;
     }
+
+    private bool SeemsToLackReplicas(JsonElement range) =>
+        Voters(range) is [var first, ..] and { Count: < UsualReplicas }
+        && _withEnoughNodes.Contains(NodeOf(first))
+        && !_askedForFew.Contains(range.Text("keyspace"));
 
     private static List<JsonElement> Voters(JsonElement range) =>
         range.Items("replicas").FindAll(replica => replica.Text("role") != "reader");

@@ -119,7 +119,8 @@ internal sealed class StatusVerb()
                 var problems = range
                     .Items("replicas")
                     .Where(replica => !RangeHealth.Works(replica))
-                    .Select(replica => $"{replica.Text("node")} is {replica.Text("state")}");
+                    .Select(replica => $"{replica.Text("node")} is {replica.Text("state")}")
+                    .Concat(RangeHealth.LacksReadersIn(range).Select(region => $"no complete reader in {region}"));
                 table.Add(
                     range.Text("id"),
                     range.Text("keyspace"),

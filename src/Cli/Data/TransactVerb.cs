@@ -23,7 +23,7 @@ internal sealed class TransactVerb : Verb
     private readonly Option<string> _idempotencyKey = OptionTypes.Text(
         "--idempotency-key",
         "ID",
-        "Runs with the same ID and document take effect once within 24 hours."
+        "Runs with the same ID and document take effect once within ten minutes."
     );
 
     public TransactVerb()

@@ -116,8 +116,8 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
                 name is "key" or "key64" or "value" or "value64" or "json" or "contenttype" or "expiresat" or "version";
             if (isKnown && !named.TryAdd(name, field))
                 throw new VerbException($"The row has '{field.Name}' twice.");
-            if (!isKnown && !field.IsEmpty && Ignored.Count < MaxIgnoredNames)
-                Ignored.Add(Shown.Cut(field.Name));
+            if (!isKnown && !field.IsEmpty && !Ignored.Contains(Shown.Cut(field.Name)))
+                Ignored.Add(Ignored.Count < MaxIgnoredNames ? Shown.Cut(field.Name) : "and more");
         }
 
         var key = Given("key64") is { } key64 ? Values.FromBase64(key64.Content, "key64") : KeyOf(Given("key"));

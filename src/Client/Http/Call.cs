@@ -10,6 +10,9 @@ internal sealed class Call
 {
     public const string ContextHeader = "GrainDb-Context";
 
+    /// <summary>A drawn key is guaranteed for so long after the client has stopped repeating its request.</summary>
+    private static readonly TimeSpan KeyMargin = TimeSpan.FromSeconds(5);
+
     private readonly List<(string Name, string Value)> _headers = [];
 
     private Call(HttpMethod method, string path)
@@ -42,6 +45,9 @@ internal sealed class Call
 
     /// <summary>Whether it changes what others see.</summary>
     public bool IsWrite { get; private init; }
+
+    /// <summary>Whether the client drew its idempotency key, so that nobody repeats it after the time limit.</summary>
+    private bool HasDrawnKey { get; init; }
 
     /// <summary>A request that changes nothing, or only the state of an open transaction.</summary>
     public static Call Harmless(
@@ -84,6 +90,7 @@ internal sealed class Call
             Session = session,
             IsInTransaction = isInTransaction,
             IsWrite = true,
+            HasDrawnKey = idempotencyKey is null,
         }.With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
 
     /// <summary>
@@ -137,13 +144,18 @@ internal sealed class Call
         return this;
     }
 
+    /// <param name="address">The endpoint.</param>
+    /// <param name="limit">The time for this attempt.</param>
+    /// <param name="repeatsFor">How long further attempts may still arrive; null if that is unknown.</param>
     /// <exception cref="ArgumentException">A header has characters that none can have.</exception>
-    public HttpRequestMessage ToRequest(string address, TimeSpan limit)
+    public HttpRequestMessage ToRequest(string address, TimeSpan limit, TimeSpan? repeatsFor = null)
     {
         var request = new HttpRequestMessage(Method, address + Path);
         foreach (var (name, value) in _headers)
             Add(request.Headers, name, value);
         Add(request.Headers, "GrainDb-Timeout", Durations.Format(limit));
+        if (HasDrawnKey && repeatsFor is { } time)
+            Add(request.Headers, "GrainDb-Idempotency-Lifetime", Durations.Format(time + KeyMargin));
         if (Session?.Token is { } token)
             Add(request.Headers, "GrainDb-Session", token);
         if (Body is not { } body)

@@ -13,8 +13,8 @@ internal static class RetryRules
 
     /// <summary>
     /// Whether the same request may be sent again. After an unknown outcome a <see cref="Call.Write"/> still takes
-    /// effect once, because of its idempotency key. A <see cref="Call.WriteAgain"/> has none, and can take effect
-    /// twice. A transaction that met a conflict or has ended must run again as a whole, with other reads.
+    /// effect once, while the database remembers its idempotency key. A <see cref="Call.WriteAgain"/> has none, and can
+    /// take effect twice. A transaction that met a conflict or has ended must run again as a whole, with other reads.
     /// </summary>
     public static bool MayRepeat(Failure failure, bool isInTransaction) =>
         failure.Outcome switch
@@ -31,13 +31,14 @@ internal static class RetryRules
     /// <summary>
     /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing
     /// about an earlier attempt, which may have taken effect elsewhere. So the outcome stays unknown once it was,
-    /// unless the database says that the transaction has ended.
+    /// unless the database says that the request took effect, or that the transaction has ended.
     /// </summary>
     public static Failure Conclude(Failure last, Call call, bool isEarlierUnknown)
     {
         if (!call.IsWrite)
             return last with { Outcome = Outcome.NotApplied };
-        return isEarlierUnknown && !(call.IsInTransaction && IsOverForTransaction(last))
+        return
+            isEarlierUnknown && last.Outcome != Outcome.Applied && !(call.IsInTransaction && IsOverForTransaction(last))
             ? last with
             {
                 Outcome = Outcome.Unknown,

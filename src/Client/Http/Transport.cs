@@ -59,7 +59,9 @@ internal sealed class Transport : IDisposable
         var left = Timeout;
         for (var attempts = 1; ; attempts++)
         {
-            var answer = await TryAsync(call, RetryRules.LimitAttempt(left, _endpoints.Count > 1), cancellationToken);
+            // An unanswered attempt may lie in a node that hangs, and run much later: ask for the full guarantee.
+            var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
+            var answer = await TryAsync(call, limit, repeatsFor: isUnknown ? null : Timeout, cancellationToken);
             if (answer.Failure is not { } failure)
                 return answer;
             if (!RetryRules.MayRepeat(failure, call.IsInTransaction))
@@ -78,7 +80,15 @@ internal sealed class Transport : IDisposable
     }
 
     /// <summary>Sends a request once.</summary>
-    public async Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken)
+    public Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken) =>
+        TryAsync(call, limit, repeatsFor: null, cancellationToken);
+
+    private async Task<Answer> TryAsync(
+        Call call,
+        TimeSpan limit,
+        TimeSpan? repeatsFor,
+        CancellationToken cancellationToken
+    )
     {
         var endpoint = Choose();
         using var ending = new CancellationTokenSource(limit + Grace, _time);
@@ -88,7 +98,7 @@ internal sealed class Transport : IDisposable
         ); // cheaper than a linked source
         try
         {
-            using var request = call.ToRequest(endpoint.Address, limit);
+            using var request = call.ToRequest(endpoint.Address, limit, repeatsFor);
             using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ending.Token);
             var answer = Note(endpoint, await ReadAsync(response, ending.Token));
             call.Session?.Advance(answer);

@@ -59,7 +59,8 @@ public static class LaterWrites
 
         foreach (var transaction in prepared)
         {
-            foreach (var write in transaction.Writes)
+            // A reader that has not heard of a split has the intents of both parts.
+            foreach (var write in transaction.Writes.Where(write => range.Contains(write.Key.Span)))
                 yield return new(
                     Describe(write.Key, transaction.Prepared, write.IsTombstone, write.Stored, transaction.Id) with
                     {

@@ -57,6 +57,34 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     }
 
     /// <summary>
+    /// The same for a range that was split off the reader's. The reader has its keys up to the split, until it removes
+    /// them.
+    /// </summary>
+    public static ReaderSnapshots? SurveyPart(
+        ReplicaAcceptor reader,
+        string node,
+        bool isImported,
+        RangeDescriptor part
+    )
+    {
+        ArgumentNullException.ThrowIfNull(reader);
+        ArgumentNullException.ThrowIfNull(part);
+        lock (reader.Replica.Gate)
+        {
+            return
+                Survey(reader, node, isImported) is { } own
+                && reader.Replica.FindHeldUntil(part.Start) is { } until
+                && until >= own.Oldest
+                ? own with
+                {
+                    Range = part.Id,
+                    Newest = until < own.Newest ? until : own.Newest,
+                }
+                : null;
+        }
+    }
+
+    /// <summary>
     /// Fills the successor's only voter from a reader that takes no more records. Durable when it returns. Blocks.
     /// </summary>
     /// <returns>False if that is impossible now; try again.</returns>
@@ -122,7 +150,8 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
                     .Commits.Capture()
                     .Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero }),
             ],
-            [.. state.Idempotency.Capture().Where(result => result.Version <= UpTo)],
+            [.. state.EarlierResults.Capture().Where(result => result.Version <= UpTo)],
+            state.Idempotency.Capture().Where(result => result.Version <= UpTo),
             [.. state.Unsettled.ByAge.Where(commit => commit.Commit <= UpTo)],
             forgottenUpTo: BeginsAt,
             isClosed: false,

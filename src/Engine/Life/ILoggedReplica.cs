@@ -26,7 +26,7 @@ public interface ILoggedReplica
     /// <summary>Memory that it takes.</summary>
     long AllocatedBytes { get; }
 
-    /// <summary>Whether the log has grown so far that a checkpoint is due.</summary>
+    /// <summary>Whether the log has grown, or the state has shrunk, so far that a checkpoint is due.</summary>
     bool ShouldCheckpoint();
 
     /// <summary>Writes a checkpoint. Blocks.</summary>

@@ -12,12 +12,17 @@ public sealed partial class MvccStore
     /// </summary>
     public Timestamp? RecentAfter => _recent?.CompleteAfter;
 
+    /// <summary>The memory of the remembered versions, which <see cref="AllocatedBytes"/> leaves out.</summary>
+    internal long RecentBytes => _recent?.AllocatedBytes ?? 0;
+
     /// <summary>
     /// Begins to remember added versions, so that <see cref="TryRecentChanges"/> finds them without a walk. Only a
     /// limited number is kept, and the oldest are forgotten first.
     /// </summary>
     /// <param name="newest">At or above every version in the store.</param>
-    public void RememberRecent(Timestamp newest) => _recent ??= new(newest);
+    public void RememberRecent(Timestamp newest) => RememberRecent(newest, RecentVersions.MaxVersions);
+
+    internal void RememberRecent(Timestamp newest, int maxVersions) => _recent ??= new(newest, maxVersions);
 
     /// <summary>Stops remembering recent versions.</summary>
     public void ForgetRecent() => _recent = null;

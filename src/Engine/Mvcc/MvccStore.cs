@@ -449,6 +449,23 @@ public sealed partial class MvccStore
         return last.Entries[last.Count - 1].Key(_slabs).ToArray();
     }
 
+    /// <summary>
+    /// Returns about how many bytes a checkpoint of the versions from a key on has. Walks over their index, as
+    /// <see cref="SplitKeyNearMiddle"/> does.
+    /// </summary>
+    public long MeasureFrom(ReadOnlySpan<byte> key)
+    {
+        const int BytesAroundVersion = 16;
+        var bytes = 0L;
+        for (var (leaf, index) = _tree.Seek(key, ulong.MaxValue); leaf is not null; (leaf, index) = (leaf.Next, 0))
+        {
+            for (; index < leaf.Count; index++)
+                bytes += BytesAroundVersion + leaf.Entries[index].KeyLength + leaf.Entries[index].ValueLength;
+        }
+
+        return bytes;
+    }
+
     private static void ThrowIfInvalid(
         ReadOnlySpan<byte> key,
         Timestamp timestamp,

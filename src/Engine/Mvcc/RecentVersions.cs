@@ -7,9 +7,9 @@ namespace GrainDb.Engine.Mvcc;
 /// without a walk over the tree. Versions arrive almost in the order of their timestamps, so inserts happen at or near
 /// the end. Beyond a limit the oldest are forgotten first.
 /// </summary>
-internal sealed class RecentVersions(Timestamp completeAfter)
+internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
 {
-    /// <summary>The most versions: some seconds of a range under full load.</summary>
+    /// <summary>The most versions in the product: some seconds of a range under full load.</summary>
     public const int MaxVersions = 16 * 1024;
 
     /// <summary>The most bytes of their keys.</summary>
@@ -26,6 +26,9 @@ internal sealed class RecentVersions(Timestamp completeAfter)
 
     public int Count => _entries.Count - _first;
 
+    /// <summary>About the memory of the keys, their arrays and their entries.</summary>
+    public long AllocatedBytes => _keyBytes + (Count * 56L);
+
     /// <summary>Adds a version that is new in the store.</summary>
     public void Add(ReadOnlySpan<byte> key, ulong timestamp)
     {
@@ -36,7 +39,7 @@ internal sealed class RecentVersions(Timestamp completeAfter)
             index--;
         _entries.Insert(index, new(timestamp, key.ToArray()));
         _keyBytes += key.Length;
-        while (Count > MaxVersions || _keyBytes > MaxKeyBytes)
+        while (Count > maxVersions || _keyBytes > MaxKeyBytes)
             ForgetOldest();
     }
 

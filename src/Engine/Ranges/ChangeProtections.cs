@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Ranges;
 /// </summary>
 internal sealed class ChangeProtections(TimeProvider time)
 {
-    /// <summary>The most protected feeds. Further feeds work without protection.</summary>
+    /// <summary>The most feeds with a protection of their own. Further feeds share one.</summary>
     public const int MaxProtections = 4096;
 
     /// <summary>How long a protection lasts without a renewal. Feeds renew much more often.</summary>
@@ -20,6 +20,7 @@ internal sealed class ChangeProtections(TimeProvider time)
     public static readonly TimeSpan MaxHeldBack = TimeSpan.FromMinutes(15);
 
     private readonly Dictionary<Guid, (Timestamp Hold, long RenewedAt)> _protections = [];
+    private readonly ReadProtection _shared = new(time);
 
     public void Renew(Guid feed, Timestamp hold)
     {
@@ -29,7 +30,10 @@ internal sealed class ChangeProtections(TimeProvider time)
         {
             RemoveLapsed();
             if (_protections.Count >= MaxProtections)
+            {
+                _shared.Note(hold);
                 return;
+            }
         }
 
         _protections[feed] = (hold, time.GetTimestamp());
@@ -39,7 +43,7 @@ internal sealed class ChangeProtections(TimeProvider time)
     public Timestamp Bound(Timestamp wanted)
     {
         RemoveLapsed();
-        var bound = wanted;
+        var bound = _shared.Oldest is { } shared && shared < wanted ? shared : wanted;
         foreach (var (hold, _) in _protections.Values)
             bound = hold < bound ? hold : bound;
         return Timestamp.Later(bound, wanted.Add(-MaxHeldBack));

@@ -120,6 +120,8 @@ public sealed class FollowerReader(
     {
         var replica = acceptor.Replica;
         (at, staleness) = (asOf, null);
+        if (acceptor.IsPaused)
+            return Unavailable("its node has no memory to apply records");
         if (!replica.IsLoaded || !replica.Clock.IsSettled)
             return Unavailable("it is still starting");
         var newest = acceptor.Applier.NewestSnapshot;

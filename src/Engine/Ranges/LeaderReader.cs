@@ -185,7 +185,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return HistoryResult.Failed(refused);
 
                 // The intent's transaction may be acknowledged already.
-                if (FindIntent(request.Key, upTo) is not { } writer)
+                if (FindIntent(request.Key, upTo) is not { } writer || TransactionFaults.HistoryPastIntent)
                 {
                     threshold = _replica.Store.GcThreshold;
                     _replica.Store.History(request.Key.Span, upTo, limit + 1, versions);

@@ -3,6 +3,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Ranges;
@@ -33,6 +34,14 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public RangeId Range => options.Descriptor.Id;
 
     public ServedBy ServedBy { get; } = new(options.Region, options.Descriptor.Id, options.Node, ReplicaRole.Leader);
+
+    /// <summary>
+    /// Whether the range holds the catalog, sagas or other data of the database itself. Work that has begun depends on
+    /// these, so the memory guard refuses them nothing.
+    /// </summary>
+    public bool IsSystem { get; } =
+        options.Descriptor.Id == RangeId.Meta
+        || options.Descriptor.Keyspace.StartsWith("system.", StringComparison.Ordinal);
 
     /// <summary>Guarded by the gate.</summary>
     public RequestRate Requests { get; } = new(options.Time);
@@ -115,6 +124,27 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// Returns why a request with this generation is refused; null if it is served. Requires the gate.
     /// </summary>
     public Failure? WhyNotServed(long generation) => Refusal ?? (generation == Descriptor.Generation ? null : Moved());
+
+    /// <summary>
+    /// Returns the refusal of a record if this node's memory has reached a level, or the voters below it are no quorum;
+    /// otherwise null. Ask only after looking for earlier attempts, or "not applied" may be untrue. Requires the gate.
+    /// </summary>
+    public Failure? CheckMemory(MemoryLevel refusedFrom)
+    {
+        if (IsSystem)
+            return null;
+        var memory = Replica.Options.Memory;
+        return memory.RefusalFrom(refusedFrom)
+            ?? (Log!.QuorumMemory >= refusedFrom ? memory.RefusalForPeers($"range {Range}", Log.FullVoters) : null);
+    }
+
+    /// <summary>The same for writes. Deletes are the way out of a full node, so they pass for longer.</summary>
+    public Failure? CheckMemory(KeyWrite[] writes) =>
+        CheckMemory(
+            Array.TrueForAll(writes, static write => write.Kind == WriteKind.Delete)
+                ? MemoryLevel.Overfull
+                : MemoryLevel.Full
+        );
 
     /// <summary>
     /// Asks a quorum whether this epoch is still valid. Confirms everything that was read before this call.

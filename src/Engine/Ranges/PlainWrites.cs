@@ -2,6 +2,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -90,6 +91,10 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
 
     private ValueTask<WriteResult> Propose(LoggedWrite logged, KeyWrite[] writes, Timestamp commit)
     {
+        // The caller of a repetition learns an outcome only from a record, so a repetition passes like a delete.
+        var full = logged.IsRepetition ? leadership.CheckMemory(MemoryLevel.Overfull) : leadership.CheckMemory(writes);
+        if (full is not null)
+            return new(WriteResult.Failed(full));
         var payload = proposals.NewPayload();
         var hasId = !logged.Id.IsNone;
         if (hasId)

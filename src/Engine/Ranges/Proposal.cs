@@ -31,6 +31,9 @@ internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes,
 
     public bool HasRecord { get; init; }
 
+    /// <summary>The bytes of its record that count at the memory guard until it is applied.</summary>
+    public int CountedBytes { get; init; }
+
     /// <summary>
     /// Whether the proposal repeats the request of the record at its position. If that record's outcome is unknown, so
     /// is this one's.

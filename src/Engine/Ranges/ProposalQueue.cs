@@ -26,6 +26,11 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <summary>A larger buffer is not kept: thousands of ranges may have had a large value once.</summary>
     private const int KeptPayloadBytes = 32 << 10;
 
+    /// <summary>
+    /// A larger record counts at the memory guard at once. Otherwise many would pass before the first is applied.
+    /// </summary>
+    private const int UncountedPayloadBytes = 1 << 10;
+
     private readonly RangeReplica _replica = leadership.Replica;
 
     // In LSN order. A waiting answer comes after the record for which it waits. So if there are any records, the first
@@ -101,7 +106,14 @@ internal sealed class ProposalQueue(Leadership leadership)
                 GcThreshold = gcThreshold,
                 Transactional = transactional,
                 Logged = logged,
+                CountedBytes = payload.Length > UncountedPayloadBytes ? payload.Length : 0,
             };
+            if (proposal.CountedBytes > 0)
+            {
+                _replica.ProposedBytes += proposal.CountedBytes;
+                _replica.CountMemory();
+            }
+
             _pending.Enqueue(proposal);
             _records++;
             _repetitions += logged.IsRepetition ? 1 : 0;
@@ -205,6 +217,7 @@ internal sealed class ProposalQueue(Leadership leadership)
 
             _records--; // after Apply: if that throws, half of the record may be applied, and reads must stay below it
             _repetitions -= applied.Logged.IsRepetition ? 1 : 0;
+            _replica.ProposedBytes -= applied.CountedBytes;
         }
 
         _pending.Dequeue();
@@ -223,6 +236,8 @@ internal sealed class ProposalQueue(Leadership leadership)
             proposal.Result = WriteResult.Failed(
                 (proposal.HasRecord || proposal.SharesRecord) && proposal.Lsn < firstNotSent ? unknown : notSent
             );
+        _replica.ProposedBytes -= all.Sum(proposal => (long)proposal.CountedBytes);
+        _replica.CountMemory();
         _pending.Clear();
         (_records, _repetitions) = (0, 0);
         Overlay.Clear();
@@ -277,7 +292,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         if (!proposal.GcThreshold.IsZero)
         {
             _replica.Store.SetGcThreshold(proposal.GcThreshold);
-            _replica.Transactions.Writes.Expire(proposal.Timestamp);
+            _replica.Transactions.Expire(proposal.Timestamp);
         }
 
         _replica.MarkApplied(

@@ -83,7 +83,7 @@ public sealed class RangeChangeFeed
                 if (Check(request, after) is { } refused)
                     return RangeChangesResult.Failed(refused);
                 _askedAt = _time.GetTimestamp();
-                _replica.Store.RememberRecent(_replica.Clock.Now());
+                _replica.Store.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
 

@@ -70,6 +70,9 @@ public sealed partial class RangeLeader
     /// <summary>Whether a voter has everything that this leader has sent.</summary>
     public bool IsCaughtUp(Guid replica) => _leadership.Log?.IsCaughtUp(replica) ?? false;
 
+    /// <summary>Whether another replica has said that its node's memory is full.</summary>
+    public bool IsMemoryFull(Guid replica) => _leadership.Log?.IsMemoryFull(replica) ?? false;
+
     /// <summary>Returns a voter that has everything and has free disk space; null if there is none.</summary>
     public ReplicaDescriptor? FindCaughtUp() =>
         Configuration.Members.FirstOrDefault(member => member.Id != _acceptor.Id && IsCaughtUp(member.Id));
@@ -82,6 +85,14 @@ public sealed partial class RangeLeader
     /// <returns>Null if the leader serves, otherwise the reason why not.</returns>
     public async Task<Failure?> StartAsync()
     {
+        if (!_leadership.IsSystem && _replica.ReserveLoad() is { } noRoom)
+        {
+            // With this code callers try again: another voter may have room, or this node makes some.
+            var unloaded = Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} stays on disk: {noRoom}");
+            Stop(unloaded);
+            return unloaded;
+        }
+
         var campaign = _campaign = new Campaign(_acceptor, _transport, Candidate, _options.Time);
         _acceptor.SetContender(this);
         try

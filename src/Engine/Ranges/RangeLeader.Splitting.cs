@@ -104,7 +104,8 @@ public sealed partial class RangeLeader
         {
             failure = _leadership.Refusal
                 ?? (Decisions.IsClosed ? RangeFailures.Invalid("the keyspace is being deleted") : null)
-                ?? WhyNotFilled(head.Voters);
+                ?? WhyNotFilled(head.Voters)
+                ?? CheckRoomForCopy();
             _leadership.IsSplitting = true;
             if (failure is not null || (_transactions.HasPrepared && !SplittingFaults.SplitPrepared))
                 return null;
@@ -136,6 +137,20 @@ public sealed partial class RangeLeader
                 _leadership.Stop(_leadership.Divided());
             return proposal;
         }
+    }
+
+    /// <summary>
+    /// Each voter holds the upper part twice until the new range is led, and cannot refuse that once the split is in
+    /// the log. The upper part is taken for half of the range. Requires the gate.
+    /// </summary>
+    private Failure? CheckRoomForCopy()
+    {
+        var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
+        if (_leadership.Log!.FullVoters is [_, ..] full)
+            return memory.RefusalForPeers($"range {Range}", full);
+        return memory.AskForRoom(bytes)
+            ? null
+            : memory.Refusal($"range {Range} cannot be split: {memory.DescribeNoRoom(bytes)}");
     }
 
     /// <summary>

@@ -52,6 +52,7 @@ public sealed partial class RangeLeader
     private readonly UnfinishedTransactions _unfinished;
     private readonly LeaderReader _reader;
     private readonly TransactionParticipant _transactions;
+    private readonly IdempotencyRoom _room;
     private readonly PlainWrites _writes;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _drainSkipped = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -72,7 +73,8 @@ public sealed partial class RangeLeader
         _unfinished = new UnfinishedTransactions(_leadership);
         _reader = new LeaderReader(_leadership, _proposals, _unfinished);
         Decisions = new TransactionDecisions(_leadership, _proposals, _unfinished);
-        _transactions = new TransactionParticipant(_leadership, _proposals, _checks, _unfinished, Decisions);
+        _room = new IdempotencyRoom(_leadership, _proposals);
+        _transactions = new TransactionParticipant(_leadership, _proposals, _checks, _unfinished, Decisions, _room);
         _writes = new PlainWrites(_leadership, _proposals, _transactions);
         Changes = new RangeChangeFeed(_leadership, _proposals);
         Retention = new VersionRetention(_leadership, _proposals, _reader, Changes);
@@ -211,6 +213,7 @@ public sealed partial class RangeLeader
         _leadership.Log?.Tick();
         Changes.Tick();
         _unfinished.Tick();
+        _room.Tick();
     }
 
     /// <inheritdoc/>
@@ -229,6 +232,7 @@ public sealed partial class RangeLeader
                 while (_proposals.TryApplyNext(last, out var proposal))
                     answered.Add(proposal);
                 _acceptor.Applier.NoteOwnCommit(_replica.AppliedLsn);
+                _replica.CountMemory();
 
                 // Call these last: if something above throws, OnFailed must still find the waiting requests.
                 concerned = Changes.TakeConcerned();

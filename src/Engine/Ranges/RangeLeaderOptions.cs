@@ -1,3 +1,4 @@
+using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -29,4 +30,14 @@ public sealed record RangeLeaderOptions(
     Action<Action> Schedule,
     TimeProvider Time,
     ITransactionRecovery Recovery
-);
+)
+{
+    /// <summary>What the leader promises for idempotency keys.</summary>
+    public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
+
+    /// <summary>
+    /// Whether all nodes can read the terms of an idempotency key. Until then no key is guaranteed. Fast: called with
+    /// the replica's gate.
+    /// </summary>
+    public Func<bool> LogsStampTerms { get; init; } = static () => true;
+}

@@ -6,11 +6,9 @@ namespace GrainDb.Engine.Ranges;
 /// The requests that wait for the decision of a transaction in a range. The owner synchronizes, and completes the
 /// returned tasks without its lock. A request checks again after it wakes, whatever the reason.
 /// </summary>
-internal sealed class ResolutionWaiters
+/// <param name="maxCount">The most waiting requests.</param>
+internal sealed class ResolutionWaiters(int maxCount)
 {
-    /// <summary>The most waiting requests of a range.</summary>
-    public const int MaxCount = 10_000;
-
     private readonly Dictionary<TransactionId, List<Waiter>> _waiters = [];
 
     private sealed class Waiter(long since, long until) : TaskCompletionSource
@@ -22,7 +20,7 @@ internal sealed class ResolutionWaiters
 
     public int Count { get; private set; }
 
-    public bool IsFull => Count == MaxCount;
+    public bool IsFull => Count == maxCount;
 
     /// <summary>The transactions for which requests wait.</summary>
     public IEnumerable<TransactionId> Transactions => _waiters.Keys;

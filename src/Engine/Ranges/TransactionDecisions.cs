@@ -183,7 +183,9 @@ public sealed class TransactionDecisions
 
         WriteResult Aborted() =>
             WriteResult.Failed(
-                Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} was aborted")
+                State.Commits.MayHaveForgotten(transaction) && !TransactionFaults.TrustLateAbort
+                    ? Forgotten(transaction)
+                    : Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {transaction} was aborted")
             );
     }
 
@@ -255,13 +257,17 @@ public sealed class TransactionDecisions
 
         if (_ahead.FindResolve(transaction) is { } resolving)
             return Attempted<RangeDecision>.After(resolving.Task);
-        if (State.Decisions.Find(transaction) is { } decision)
-            return new RangeDecision { Outcome = decision == Resolution.Fence ? Timestamp.Zero : decision };
 
         // The outcome of a settled commit may no longer be stored. If the transaction is still prepared somewhere, its
         // commit is not settled and therefore known.
-        if (!request.IsPrepared && State.Commits.MayHaveForgotten(transaction))
+        if (
+            !request.IsPrepared
+            && State.Commits.MayHaveForgotten(transaction)
+            && State.FindDecision(transaction) is null
+        )
             return RangeDecision.Failed(Forgotten(transaction));
+        if (State.Decisions.Find(transaction) is { } decision)
+            return new RangeDecision { Outcome = decision == Resolution.Fence ? Timestamp.Zero : decision };
         var now = _replica.Clock.Now();
         if (now > request.Deadline && !TransactionFaults.NoDeadline)
         {
@@ -297,10 +303,12 @@ public sealed class TransactionDecisions
             return (RangeDecision?)null;
         if (_ahead.FindResolve(transaction) is { } resolving)
             return Attempted<RangeDecision?>.After(resolving.Task);
-        if (State.Decisions.Find(transaction) is { } decision)
+        if (State.FindDecision(transaction) is { } decision)
             return new RangeDecision { Outcome = decision == Resolution.Fence ? null : decision };
         if (State.Commits.MayHaveForgotten(transaction))
             return RangeDecision.Failed(Forgotten(transaction));
+        if (State.Decisions.Find(transaction) is not null)
+            return new RangeDecision(); // a doubtful abort refuses it like a fence
         return MayStillPrepare(transaction, _replica.Clock.Now())
             ? Fenced(Propose([new Resolution(transaction, Resolution.Fence)]), new RangeDecision())
             : RangeDecision.Failed(

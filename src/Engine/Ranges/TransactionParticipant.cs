@@ -1,5 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -25,7 +26,8 @@ internal sealed class TransactionParticipant(
     ProposalQueue proposals,
     RequestChecks checks,
     UnfinishedTransactions unfinished,
-    TransactionDecisions decisions
+    TransactionDecisions decisions,
+    IdempotencyRoom room
 )
 {
     private readonly RangeReplica _replica = leadership.Replica;
@@ -42,8 +44,8 @@ internal sealed class TransactionParticipant(
     /// Whether the limit of prepared transactions is reached. Further ones are refused until some are decided.
     /// </summary>
     private bool IsFull =>
-        State.Prepared.Count + _ahead.Prepared.Count >= TransactionMemory.MaxPreparedPerRange
-        || State.Prepared.Bytes + _ahead.Prepared.Bytes >= TransactionMemory.MaxPreparedBytesPerRange;
+        State.Prepared.Count + _ahead.Prepared.Count >= _replica.Options.Capacity.Prepared
+        || State.Prepared.Bytes + _ahead.Prepared.Bytes >= _replica.Options.Capacity.PreparedBytes;
 
     private Failure KeyspaceIsBeingDeleted =>
         Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"the keyspace of range {leadership.Range} is being deleted");
@@ -116,12 +118,14 @@ internal sealed class TransactionParticipant(
         {
             var repeated = new WriteResult { IsRepeated = true, ServedBy = leadership.ServedBy };
             return stamp.To(record =>
-                repeated with
-                {
-                    Version = record.Version,
-                    Existed = record.Existed,
-                    Answer = record.Answer,
-                }
+                record.IsAnswerDropped
+                    ? WriteResult.Failed(RepeatedAnswers.Dropped(record))
+                    : repeated with
+                    {
+                        Version = record.Version,
+                        Existed = record.Existed,
+                        Answer = record.Answer,
+                    }
             );
         }
 
@@ -138,6 +142,11 @@ internal sealed class TransactionParticipant(
         WriteResult result
     )
     {
+        if (leadership.CheckMemory(writes) is { } noMemory)
+            return new(WriteResult.Failed(noMemory));
+        head = head with { Terms = room.TermsOf(head.Stamp) };
+        if (room.WhyNoRoom(head.Terms) is { } full)
+            return new(WriteResult.Failed(full));
         var payload = proposals.NewPayload();
         CommitCodec.Encode(head, writes, commit, payload);
         var record = new TransactionalRecord(RangeRecordType.Commit, payload.WrittenSpan.ToArray(), head.Transaction)
@@ -198,8 +207,15 @@ internal sealed class TransactionParticipant(
             return PrepareResult.Failed(late);
         if (FindMismatch(work.Writes, at) is var (mismatch, isProposed))
             return Prepared(proposals.Answer(mismatch, isProposed));
+        if (leadership.CheckMemory(work.Writes) is { } noMemory)
+            return PrepareResult.Failed(noMemory);
+
+        // Without writes the request only asks whether its key is known.
+        var terms = room.TermsOf(work.Idempotency);
+        if (work.Writes.Length > 0 && room.WhyNoRoom(terms) is { } full)
+            return PrepareResult.Failed(full);
         var existed = work.Writes.Length > 0 && proposals.FindNewest(work.Writes[0].Key, at).Exists;
-        var transaction = PreparedTransaction.Of(work, request.Participants, at, existed);
+        var transaction = PreparedTransaction.Of(work, request.Participants, at, existed, terms);
         var payload = proposals.NewPayload();
         PrepareCodec.Encode(transaction, payload);
         var record = new TransactionalRecord(RangeRecordType.Prepare, payload.WrittenSpan.ToArray(), work.Transaction);
@@ -376,7 +392,7 @@ internal sealed class TransactionParticipant(
     private Attempted<TransactResult>? FindRepeated(RangeTransact request, long patience)
     {
         if (FindStamp(request.Request.Idempotency, TransactionId.None, patience) is { } stamp)
-            return stamp.To(record => Repeated(request, record));
+            return stamp.To(record => RepeatedAnswers.OfTransaction(record, request.Transaction));
         if (decisions.TryFindDecided(request.Transaction, out var decided))
         {
             return Attempted<TransactResult>.Once(
@@ -411,30 +427,6 @@ internal sealed class TransactionParticipant(
         }
     }
 
-    private static TransactResult Repeated(RangeTransact request, IdempotencyRecord record)
-    {
-        if (!TransactAnswer.TryDecode(record.Answer, out var reads, out var increments))
-        {
-            return TransactResult.Failed(
-                new Failure(
-                    ErrorCode.Internal,
-                    Outcome.Applied,
-                    $"the request took effect at {record.Version}, but its answer is unreadable"
-                )
-            );
-        }
-
-        return new TransactResult
-        {
-            Committed = true,
-            CommitTimestamp = record.Version,
-            Reads = reads,
-            Increments = increments,
-            Repeated = record,
-            Transaction = request.Transaction,
-        };
-    }
-
     /// <summary>
     /// Raises the clock above the transaction's snapshot, and returns why the snapshot cannot be used, or null.
     /// </summary>
@@ -453,7 +445,7 @@ internal sealed class TransactionParticipant(
     /// </summary>
     private Failure? WhyNotDecide(RangeCommit request)
     {
-        if (State.Unsettled.Count + _ahead.Unsettled >= TransactionMemory.MaxUnsettledPerRange)
+        if (State.Unsettled.Count + _ahead.Unsettled >= _replica.Options.Capacity.Unsettled)
         {
             return RangeFailures.TryAgain(
                 ErrorCode.Overloaded,
@@ -533,8 +525,8 @@ internal sealed class TransactionParticipant(
 
     private Stamped? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long patience)
     {
-        if (State.Idempotency.Find(key) is { } stored)
-            return IsSame(stored.Stamp) ? new(stored.ToRecord(), null, null, null) : OtherRequest();
+        if (State.FindResult(key) is { } stored)
+            return stored.RequestHash == stamp.RequestHash ? new(stored.Record, null, null, null) : OtherRequest();
         if (_ahead.FindStamp(key) is var (head, proposal))
         {
             return IsSame(head.Stamp!)

@@ -52,7 +52,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
 
     // The replica's gate guards the following fields. Waiting requests are completed without the gate, and check again
     // whatever the reason.
-    private readonly ResolutionWaiters _waiters = new();
+    private readonly ResolutionWaiters _waiters = new(leadership.Replica.Options.Capacity.Waiters);
     private long _lookedAtPrepared;
     private long _lookedAtUnsettled;
 
@@ -70,7 +70,8 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         if (leadership.IsOver(patience))
             return RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
-                $"transaction {transaction.Id} holds this key and is still undecided; try again"
+                $"transaction {transaction.Id} holds this key and is still undecided; try again. "
+                    + $"Range {transaction.Participants[0]} decides it, and needs a majority for that"
             );
         if (_waiters.IsFull)
             return RangeFailures.TryAgain(

@@ -3,6 +3,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -36,6 +37,8 @@ internal static class VersionImport
                 return WriteResult.Failed(refused);
             if (!replica.Store.GcThreshold.IsZero && !request.Versions.IsEmpty)
                 return WriteResult.Failed(RangeFailures.Invalid($"range {leadership.Range} is not being restored"));
+            if (!request.Versions.IsEmpty && leadership.CheckMemory(MemoryLevel.Full) is { } full)
+                return WriteResult.Failed(full);
 
             // The record's timestamp is above its versions, so all later commits are, under any leader.
             if (!replica.Clock.TryReceive(newest))

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
@@ -10,7 +11,8 @@ namespace GrainDb.Engine.Ranges;
 /// transaction that is undecided refuses it. So there are no deadlocks.
 /// <para>
 /// A commit is acknowledged before its ranges have the decision. So an older transaction that may have been
-/// acknowledged before this one began counts as undecided only after its anchor has said so.
+/// acknowledged before this one began counts as undecided only after its anchor has said so. If no answer comes in
+/// time, the range is unavailable: a conflict could be untrue.
 /// </para>
 /// </summary>
 internal sealed class WaitDie(
@@ -35,12 +37,13 @@ internal sealed class WaitDie(
         if (holders.Select(unfinished.WhyCutOff).FirstOrDefault(failure => failure is not null) is { } cutOff)
             return T.Failed(cutOff);
         var older = holders.FindAll(holder => holder.Id < work.Transaction && ahead.FindResolve(holder.Id) is null);
-        if (leadership.IsOver(patience) || older.Exists(IsConcurrent))
+        var younger = leadership.IsOver(patience) ? holders.Find(holder => work.Transaction < holder.Id) : null;
+        if ((older.Find(IsConcurrent) ?? younger) is { } concurrent)
         {
             return T.Failed(
                 TransactionConflicts.Refuse(
                     ConflictReason.Undecided,
-                    "an undecided transaction holds the same keys",
+                    $"the undecided transaction {concurrent.Id} holds the same keys",
                     obstacles.Select(obstacle => obstacle.Key)
                 )
             );
@@ -55,7 +58,10 @@ internal sealed class WaitDie(
 
     /// <summary>Whether a transaction was certainly not acknowledged within this one's snapshot.</summary>
     private bool IsConcurrent(PreparedTransaction holder) =>
-        holder.Id == _undecided || holder.Prepared > work.ReadTimestamp || ahead.FindPrepare(holder.Id) is not null;
+        holder.Id == _undecided
+        || holder.Prepared > work.ReadTimestamp
+        || ahead.FindPrepare(holder.Id) is not null
+        || TransactionFaults.DieForDecided;
 
     private async Task AskAnchorAsync(PreparedTransaction holder, Task resolved)
     {

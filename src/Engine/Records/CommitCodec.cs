@@ -9,12 +9,14 @@ namespace GrainDb.Engine.Records;
 /// Payload of a <see cref="RangeRecordType.Commit"/> record: the writes of a commit that the range remembers by its
 /// transaction, by an idempotency key, or by both. The commit timestamp is the record's timestamp.
 /// <code>
-/// u8  flags           1 transaction, 2 idempotency stamp, 4 the first key had a live version, 8 other participants
+/// u8  flags           1 transaction, 2 idempotency stamp, 4 the first key had a live version, 8 other participants,
+///                     16 terms
 /// 16  transaction     only with flag 1 (big-endian)
 /// u64 deadline        only with flag 1: of the transaction
 /// u16 participants, each: i64 range   only with flag 8, which requires flag 1: the other participants,
 ///                                     which have prepared and wait for this decision
 /// ... stamp           only with flag 2: <see cref="StampCodec"/>
+/// ... terms           only with flag 16: <see cref="StampTerms"/>
 /// ... writes          as in <see cref="RangeWriteCodec"/>
 /// </code>
 /// </summary>
@@ -24,6 +26,7 @@ internal static class CommitCodec
     private const byte HasStamp = 2;
     private const byte HasExisted = 4;
     private const byte HasOthers = 8;
+    private const byte HasTerms = 16;
 
     /// <summary>How a commit can be found again later.</summary>
     /// <param name="Transaction">The transaction; none if the commit belongs to no transaction.</param>
@@ -37,7 +40,11 @@ internal static class CommitCodec
         IdempotencyStamp? Stamp,
         bool Existed,
         params RangeId[] Others
-    );
+    )
+    {
+        /// <summary>How the stamp is remembered; null without one, or if some replica could not read that.</summary>
+        public StampTerms? Terms { get; init; }
+    }
 
     public static void Encode(
         Head head,
@@ -53,6 +60,7 @@ internal static class CommitCodec
                 | (head.Stamp is null ? 0 : HasStamp)
                 | (head.Existed ? HasExisted : 0)
                 | (head.Others.Length == 0 ? 0 : HasOthers)
+                | (head.Terms is null ? 0 : HasTerms)
             )
         );
         if (!head.Transaction.IsNone)
@@ -70,6 +78,7 @@ internal static class CommitCodec
 
         if (head.Stamp is not null)
             StampCodec.Write(head.Stamp, output);
+        head.Terms?.Write(output);
         RangeWriteCodec.Encode(writes, commit, buffer);
     }
 
@@ -79,7 +88,7 @@ internal static class CommitCodec
     public static (Head Head, IEnumerable<RangeWriteCodec.Entry> Writes) Decode(ReadOnlyMemory<byte> payload)
     {
         var input = new PayloadReader(payload, "commit record");
-        var flags = input.Flags(HasTransaction | HasStamp | HasExisted | HasOthers);
+        var flags = input.Flags(HasTransaction | HasStamp | HasExisted | HasOthers | HasTerms);
         if ((flags & HasOthers) != 0 && (flags & HasTransaction) == 0)
             throw new InvalidDataException("a commit record has other participants but no transaction");
         var (id, deadline) = (flags & HasTransaction) != 0 ? (input.Transaction(), input.Timestamp()) : default;
@@ -87,6 +96,10 @@ internal static class CommitCodec
         for (var i = 0; i < others.Length; i++)
             others[i] = new RangeId(input.Int64());
         var stamp = (flags & HasStamp) != 0 ? StampCodec.Read(input) : null;
-        return (new(id, deadline, stamp, (flags & HasExisted) != 0, others), RangeWriteCodec.Decode(input));
+        var head = new Head(id, deadline, stamp, (flags & HasExisted) != 0, others)
+        {
+            Terms = (flags & HasTerms) != 0 ? StampTerms.Read(input) : null,
+        };
+        return (head, RangeWriteCodec.Decode(input));
     }
 }

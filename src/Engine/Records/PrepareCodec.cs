@@ -12,9 +12,10 @@ namespace GrainDb.Engine.Records;
 /// <code>
 /// 16  transaction (big-endian)
 /// u64 read timestamp | u64 deadline
-/// u8  flags            1 idempotency stamp, 2 the first key had a live version
+/// u8  flags            1 idempotency stamp, 2 the first key had a live version, 4 terms
 /// u16 participants, each: i64 range; the first is the anchor
 /// ... stamp            only with flag 1: <see cref="StampCodec"/>
+/// ... terms            only with flag 4: <see cref="StampTerms"/>
 /// u16 writes, each:    u8 flags: 1 tombstone, 2 time to live, 4 expiry that does not depend on the commit,
 ///                                8 the tombstone has stored bytes
 ///                      u16 key length, key
@@ -29,6 +30,7 @@ internal static class PrepareCodec
 {
     private const byte Stamped = 1;
     private const byte Existed = 2;
+    private const byte HasTerms = 4;
     private const byte Tombstone = 1;
     private const byte Lives = 2;
     private const byte Expires = 4;
@@ -40,12 +42,19 @@ internal static class PrepareCodec
         output.Transaction(transaction.Id);
         output.Timestamp(transaction.ReadTimestamp);
         output.Timestamp(transaction.Deadline);
-        output.Byte((byte)((transaction.Idempotency is null ? 0 : Stamped) | (transaction.Existed ? Existed : 0)));
+        output.Byte(
+            (byte)(
+                (transaction.Idempotency is null ? 0 : Stamped)
+                | (transaction.Existed ? Existed : 0)
+                | (transaction.Terms is null ? 0 : HasTerms)
+            )
+        );
         output.UInt16(transaction.Participants.Length);
         foreach (var participant in transaction.Participants)
             output.Int64(participant.Value);
         if (transaction.Idempotency is { } stamp)
             StampCodec.Write(stamp, output);
+        transaction.Terms?.Write(output);
         output.UInt16(transaction.Writes.Length);
         foreach (var write in transaction.Writes)
             WriteOne(write, output);
@@ -70,9 +79,10 @@ internal static class PrepareCodec
         var id = input.Transaction();
         var readTimestamp = input.Timestamp();
         var deadline = input.Timestamp();
-        var flags = input.Flags(Stamped | Existed);
+        var flags = input.Flags(Stamped | Existed | HasTerms);
         var participants = Many(input, reader => new RangeId(reader.Int64()));
         var stamp = (flags & Stamped) != 0 ? StampCodec.Read(input) : null;
+        StampTerms? terms = (flags & HasTerms) != 0 ? StampTerms.Read(input) : null;
         var writes = Many(input, ReadOne);
         var readKeys = Many(input, ReadKey);
         var intervals = Many(input, ReadInterval);
@@ -88,7 +98,10 @@ internal static class PrepareCodec
             intervals,
             stamp,
             (flags & Existed) != 0
-        );
+        )
+        {
+            Terms = terms,
+        };
     }
 
     private static void WriteOne(PreparedWrite write, PayloadWriter output)

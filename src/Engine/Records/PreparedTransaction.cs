@@ -69,6 +69,9 @@ internal sealed class PreparedTransaction
     /// <summary>The idempotency stamp to store with the effect; null for none.</summary>
     public IdempotencyStamp? Idempotency { get; }
 
+    /// <inheritdoc cref="CommitCodec.Head.Terms"/>
+    public StampTerms? Terms { get; init; }
+
     /// <summary>Whether the first key had a live version. Stored with <see cref="Idempotency"/>.</summary>
     public bool Existed { get; }
 
@@ -77,7 +80,8 @@ internal sealed class PreparedTransaction
         TransactionWork work,
         RangeId[] participants,
         Timestamp prepared,
-        bool existed
+        bool existed,
+        StampTerms? terms = null
     ) =>
         new(
             work.Transaction,
@@ -90,7 +94,10 @@ internal sealed class PreparedTransaction
             work.ReadIntervals,
             work.Idempotency,
             existed
-        );
+        )
+        {
+            Terms = terms,
+        };
 
     public bool LocksIntervalWith(ReadOnlySpan<byte> key)
     {

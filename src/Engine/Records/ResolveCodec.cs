@@ -1,4 +1,5 @@
 using System.Buffers;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Records;
@@ -12,11 +13,15 @@ namespace GrainDb.Engine.Records;
 ///                      1: aborted before this range had prepared it
 ///                      2: settled: every other participant has applied the commit that this range decided
 ///                      3, with transaction 0: closed: this range prepares and commits nothing more
+///                      4, with transaction 0: forget the idempotency records whose guarantee is over
 /// </code>
 /// </summary>
 internal static class ResolveCodec
 {
     public const int MaxDecisions = 4096;
+
+    /// <summary>Only for ranges that have logged terms of idempotency keys: earlier versions do not know it.</summary>
+    public static readonly Resolution DropSpare = new(TransactionId.None, new Timestamp(4));
 
     public static void Encode(ReadOnlySpan<Resolution> resolutions, ArrayBufferWriter<byte> buffer)
     {

@@ -155,7 +155,7 @@ public sealed class LogApplier
     /// Keeps records that were appended in memory until they are applied, within bounds. In the turn.
     /// </summary>
     internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records) =>
-        _unapplied.Add(first, last, records, _options.MaxUnappliedBytes);
+        _unapplied.Add(first, last, records, _replica.Options.Memory.Shrink(_options.MaxUnappliedBytes));
 
     /// <summary>The log was cut at an LSN; no record after it was committed. In the turn, under the gate.</summary>
     internal void Truncate(Lsn from)
@@ -213,6 +213,8 @@ public sealed class LogApplier
                         _replica.Apply(records.Current);
                         bytes += records.Current.Payload.Length;
                     }
+
+                    _replica.CountMemory();
                 }
             }
 

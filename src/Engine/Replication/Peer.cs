@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
@@ -99,6 +100,9 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 
     /// <summary>What it answered last; null when it gave no answer.</summary>
     public AppendOutcome? LastOutcome { get; set; }
+
+    /// <summary>The memory of its node; null unless it acknowledged the last append.</summary>
+    public MemoryLevel? Memory { get; set; }
 
     /// <summary>The problem that it reported.</summary>
     public string? Detail { get; set; }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -236,10 +237,12 @@ public sealed partial class ReplicaAcceptor
                 NextLsn = verified.Next,
                 Recovery = _recovery,
             };
+        var isPaused = IsPaused;
         return Answer(AppendOutcome.Accepted) with
         {
             DurableLsn = ReplicationFaults.AckLastLsn ? log.LastLsn : verified,
-            Detail = full,
+            Detail = full ?? (isPaused ? "its node has no memory to apply records" : null),
+            Memory = isPaused ? MemoryLevel.Exhausted : Replica.Options.Memory.Level,
         };
     }
 

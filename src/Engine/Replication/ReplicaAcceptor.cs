@@ -1,5 +1,6 @@
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -28,6 +29,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
 {
     /// <summary>How long a backlog lets others take the turn first.</summary>
     private static readonly TimeSpan Courtesy = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>Keys that one hold of the gate examines for garbage.</summary>
+    private const int CollectedPerSlice = 2_000;
 
     // Held by every change of the log's end or the hard state. Taken before the replica's gate, never after.
     private readonly Lock _turn = new();
@@ -105,6 +109,14 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Whether it has no vote, because it may have lost records.</summary>
     public bool IsRecovering =>
         Replica.Promise.ReplicaState is (byte)ReplicaState.Recovering or ReplicaFiles.UnfilledState;
+
+    /// <summary>
+    /// Whether it leaves committed records in its log, because its node has no memory for them. It still appends,
+    /// acknowledges and votes, which need only the disk.
+    /// </summary>
+    public bool IsPaused => Replica.LacksRoom || (MustPause && Applier.HasUnapplied);
+
+    private bool MustPause => Replica.Options.Memory.Level == MemoryLevel.Exhausted && Replica.Range != RangeId.Meta;
 
     /// <summary>The newest configuration in its log, committed or not.</summary>
     public RangeConfiguration Configuration
@@ -255,14 +267,17 @@ public sealed partial class ReplicaAcceptor : IDisposable
     }
 
     /// <summary>
-    /// Applies what is committed. May run beside the next append. Does nothing until the state is loaded.
+    /// Applies what is committed. May run beside the next append. Does nothing until the state is loaded, and
+    /// stops while the node's memory is exhausted.
     /// </summary>
     /// <exception cref="InvalidDataException">
     /// A committed record cannot be understood, or is not in the log. The range must stop.
     /// </exception>
-    public void ApplyCommitted()
+    public void ApplyCommitted() => Apply(mayPause: true);
+
+    private void Apply(bool mayPause)
     {
-        while (true)
+        while (!(mayPause && MustPause))
         {
             lock (_turn)
             {
@@ -271,6 +286,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
                     return;
             }
 
+            // A backlog must not need more memory than its records took when they were new.
+            var isCollecting = Replica.Options.Memory.Level >= MemoryLevel.Full && Replica.HasGarbage;
+            while (isCollecting)
+                isCollecting = !Replica.CollectGarbageSlice(CollectedPerSlice);
             if (Volatile.Read(ref _impatient) > 0)
                 SpinWait.SpinUntil(() => Volatile.Read(ref _impatient) == 0, Courtesy);
         }
@@ -296,7 +315,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
             Applier.Commit(upTo);
         }
 
-        ApplyCommitted();
+        Apply(mayPause: false);
     }
 
     /// <summary>Answers like a promise without promising, for a deliberate error.</summary>

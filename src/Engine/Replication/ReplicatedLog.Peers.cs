@@ -156,7 +156,8 @@ internal sealed partial class ReplicatedLog
 
     private void TrimWindow()
     {
-        while (_window.Count > 1 && (_window.Bytes > _options.MaxWindowBytes || _peers.Values.All(NeedsNoOldestBatch)))
+        var maxBytes = _acceptor.Replica.Options.Memory.Shrink(_options.MaxWindowBytes);
+        while (_window.Count > 1 && (_window.Bytes > maxBytes || _peers.Values.All(NeedsNoOldestBatch)))
             _window.RemoveOldest();
     }
 
@@ -261,6 +262,7 @@ internal sealed partial class ReplicatedLog
             peer.LastOutcome = answer?.Outcome;
             peer.Detail = answer?.Detail;
             peer.IsSilent = answer is null;
+            NoteMemory(peer, answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null);
             if (answer is null)
             {
                 peer.Lag.NoteSilence(Needed, _time.GetTimestamp());

@@ -46,6 +46,9 @@ public sealed record ReplicationOptions
     /// </summary>
     public TimeSpan FillPatience { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long a split waits for the node of a reader, whose region may just have been cut off.</summary>
+    public TimeSpan ReaderPatience { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>How long the log keeps records for a silent follower.</summary>
     public TimeSpan RetainFor { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
@@ -33,6 +34,8 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
         var next = Math.Min(written, chunk.Count - 1);
         if (chunk.Index != next || Crc32C.Compute(chunk.Block.Span) != chunk.Crc)
             return Wanted(next);
+        if (_install is null && !HasRoom(chunk))
+            return Unable();
         try
         {
             if (_install is null)
@@ -61,6 +64,13 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// </summary>
     private bool IsNeeded(SnapshotChunk chunk) =>
         chunk.Lsn > applier.CommitLsn && (chunk.Lsn > replica.Log.LastLsn || !log.Matches(chunk.Lsn, chunk.LsnEpoch));
+
+    /// <summary>The last blocks of versions and of transactions may be short, so they do not count.</summary>
+    private bool HasRoom(SnapshotChunk first) =>
+        replica.Range == RangeId.Meta
+        || replica.AskForRoomInstead(
+            (first.Count - 2L) * Math.Min(first.Block.Length, replica.Options.CheckpointBlockBytes)
+        );
 
     /// <summary>
     /// Two checkpoints of one position may divide the state into other blocks, so the position alone does not tell.

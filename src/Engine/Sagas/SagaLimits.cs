@@ -66,4 +66,14 @@ public static class SagaLimits
 
     /// <summary>How often a stuck step is tried again.</summary>
     public static readonly TimeSpan StuckRetry = TimeSpan.FromMinutes(5);
+
+    /// <summary>Cuts a reason to <see cref="MaxReasonLength"/>. One that was cut ends with an ellipsis.</summary>
+    public static string Shorten(string reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        if (reason.Length <= MaxReasonLength)
+            return reason;
+        var kept = MaxReasonLength - 1;
+        return reason[..(char.IsHighSurrogate(reason[kept - 1]) ? kept - 1 : kept)] + "…";
+    }
 }

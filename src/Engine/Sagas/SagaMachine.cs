@@ -61,10 +61,7 @@ public static class SagaMachine
         var step = state.Find(call.Step.Step.Name);
         if (state.End is not null || step.Status != (call.IsUndo ? SagaStepStatus.Undoing : SagaStepStatus.Scheduled))
             return null;
-        var reason =
-            result.Reason.Length <= SagaLimits.MaxReasonLength
-                ? result.Reason
-                : result.Reason[..SagaLimits.MaxReasonLength];
+        var reason = SagaLimits.Shorten(result.Reason);
         return result.Status switch
         {
             SagaCallStatus.Completed when call.IsUndo => new SagaEvent.UndoCompleted(

@@ -1,63 +1,317 @@
+using System.Runtime.InteropServices;
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.State;
 
-/// <summary>A result that is stored under a client's idempotency key.</summary>
-/// <param name="Stamp">The idempotency key, the hash of the request and the answer.</param>
-/// <param name="Version">The commit timestamp.</param>
-/// <param name="Existed">Whether the first key had a live version before.</param>
-/// <param name="StoredAt">The timestamp of the record that stored it.</param>
-internal record StoredResult(IdempotencyStamp Stamp, Timestamp Version, bool Existed, Timestamp StoredAt)
-{
-    public virtual long Bytes => Stamp.Key.Length + Stamp.Answer.Length;
-
-    public IdempotencyRecord ToRecord() => new(Version, Existed, Stamp.Answer);
-}
-
 /// <summary>
-/// Results by the clients' idempotency keys. They stay for <see cref="TransactionLimits.IdempotencyRetention"/>. If
-/// their count or size exceeds its limit, the oldest are removed earlier. Not thread-safe.
+/// Results by the clients' idempotency keys.
+/// <para>
+/// Invariant: no record is forgotten before its guarantee ends. So the room for these records is kept by refusing new
+/// keys (<see cref="WhyNoRoom"/>), and <see cref="Add"/> takes whatever was logged. After the guarantee a record is
+/// spare, and stays until <see cref="TransactionLimits.IdempotencyRetention"/>. Spare records and large answers share
+/// a quarter as much room again. Beyond it the answers of spare records go, then these records, then other answers.
+/// Brief records that are spare have a sixteenth of the room for themselves.
+/// </para>
+/// The content depends only on the calls that change it, so replicas of one log are equal. The owner synchronizes.
 /// </summary>
-internal sealed class IdempotencyMemory<T>
-    where T : StoredResult
+internal sealed class IdempotencyMemory
 {
-    private readonly Dictionary<string, T> _entries = [];
-    private readonly ChunkQueue<T> _queue = new();
-    private long _bytes;
+    /// <summary>A longer answer may be dropped. A shorter one, as of a few increments, never is.</summary>
+    public const int MaxSmallAnswerBytes = 64;
 
-    public int Count => _entries.Count;
+    /// <summary>
+    /// A share may use so many times the room that is still free. So one alone gets 8/9 of the room, and the rest is
+    /// there for those that use little.
+    /// </summary>
+    private const int ShareOfFree = 8;
 
-    public T? Find(string key) => _entries.GetValueOrDefault(key);
+    private readonly ResultLane?[] _lanes = new ResultLane?[ResultLane.Lanes];
+    private readonly Dictionary<UInt128, Place> _index = [];
 
-    public void Add(T result)
+    // The guaranteed bytes of each scope. Its brief keys are a share of their own, so that a client that fills the room
+    // for ten minutes does not stop those that need it for seconds.
+    private readonly Dictionary<(uint Scope, bool IsBrief), long> _shares = [];
+    private long _guaranteedBytes;
+
+    /// <summary>The room for guaranteed records, as the last one named it.</summary>
+    public long RoomBytes { get; set; }
+
+    public int Count => _index.Count;
+
+    /// <summary>The memory of all records and answers.</summary>
+    public long Bytes => _guaranteedBytes + DroppableBytes + SpareBriefBytes;
+
+    /// <summary>Whether the guaranteed records take all of their room.</summary>
+    public bool IsFull => _guaranteedBytes >= RoomBytes;
+
+    public IdempotencyFigures Figures
     {
-        _entries[result.Stamp.Key] = result;
-        _queue.Enqueue(result);
-        _bytes += result.Bytes;
-        while (
-            _queue.Count > TransactionLimits.MaxIdempotencyRecordsPerRange
-            || (_queue.Count > 1 && _bytes > TransactionMemory.MaxIdempotencyBytesPerRange)
-        )
-            Forget();
+        get
+        {
+            var figures = new IdempotencyFigures(Bytes, Timestamp.Zero);
+            foreach (var lane in _lanes)
+            {
+                if (lane is { Count: > 0 })
+                    figures = figures.Plus(new(0, lane.Oldest.Version));
+            }
+
+            return figures;
+        }
     }
 
-    /// <summary>Removes results that have expired when a record with this timestamp is applied.</summary>
+    private long SpareBriefBytes => _lanes[ResultLane.SpareBrief] is { } lane ? lane.Bytes + lane.AnswerBytes : 0;
+
+    /// <summary>The spare records and large answers that share a quarter of the room.</summary>
+    private long DroppableBytes
+    {
+        get
+        {
+            var bytes = _lanes[ResultLane.Spare]?.Bytes ?? 0;
+            foreach (var lane in _lanes.AsSpan(0, ResultLane.SpareBrief))
+                bytes += lane?.AnswerBytes ?? 0;
+            return bytes;
+        }
+    }
+
+    public FoundResult? Find(string key)
+    {
+        if (_index.Count == 0 || !_index.TryGetValue(StoredResult.HashOf(key), out var place))
+            return null;
+        var lane = _lanes[place.Lane]!;
+        var result = lane[place.Position];
+        var large = result.HasLargeAnswer ? lane.FindAnswer(place.Position) : null;
+        var record = new IdempotencyRecord(result.Version, result.Existed, large is null ? result.Answer : large)
+        {
+            IsAnswerDropped = result.HasLargeAnswer && large is null,
+        };
+        if (record.IsAnswerDropped && IdempotencyFaults.ForgetWithAnswer)
+            return null;
+        var guarantee = result.Until.ToTime() - result.Version.ToTime();
+        return new(result.RequestHash, record)
+        {
+            Terms = lane.IsSpare ? null : new StampTerms(guarantee, lane.IsBrief, result.Scope, RoomBytes),
+        };
+    }
+
+    /// <summary>Returns the refusal of a new key; null if there is room for it.</summary>
+    public Failure? WhyNoRoom(StampTerms terms)
+    {
+        var used = _shares.GetValueOrDefault((terms.Scope, terms.IsBrief));
+        if (used < ShareOfFree * (terms.RoomBytes - _guaranteedBytes) || IdempotencyFaults.ForgetOldest)
+            return null;
+        RangeInstruments.RefusedKeys.Add(1);
+        var detail =
+            $"there is no room for another idempotency key: those of the last {terms.Guarantee.TotalSeconds:0.###} s "
+            + $"from clients with these scopes take {used} of the range's {terms.RoomBytes} bytes; "
+            + "send fewer, give them a shorter lifetime, or raise IdempotencyMegabytes";
+        return Failure.NotApplied(ErrorCode.Overloaded, detail) with { RetryAfter = TimeSpan.FromSeconds(1) };
+    }
+
+    /// <summary>Stores the result of a request, unless the key has one that is as new.</summary>
+    /// <param name="stamp">The request. Its answer is copied.</param>
+    /// <param name="terms">How it is remembered.</param>
+    /// <param name="effect">What it did.</param>
+    /// <param name="now">The timestamp of the record that stores it. The guarantee begins here.</param>
+    public void Add(IdempotencyStamp stamp, StampTerms terms, Effect effect, Timestamp now)
+    {
+        var isLarge = stamp.Answer.Length > MaxSmallAnswerBytes && !effect.NeedsAnswer;
+        var result = new StoredResult(effect.RoutingKey.Span, isLarge ? [] : stamp.Answer.Span)
+        {
+            Key = StoredResult.HashOf(stamp.Key),
+            RequestHash = stamp.RequestHash,
+            Version = effect.Version,
+            Until = now.Add(terms.Guarantee),
+            Scope = terms.Scope,
+            Existed = effect.Existed,
+            HasLargeAnswer = isLarge,
+        };
+        RoomBytes = terms.RoomBytes;
+        var lane = effect.IsSpare ? ResultLane.SpareFor(terms.IsBrief) : ResultLane.NumberOf(terms);
+        Restore(new(lane, result, isLarge ? stamp.Answer.ToArray() : null));
+        while (IdempotencyFaults.ForgetOldest && _guaranteedBytes > RoomBytes && _lanes[lane]?.Count > 0)
+            Take(_lanes[lane]!);
+        MakeRoom(now);
+    }
+
+    /// <summary>Adds a record of a capture. They must come in its order.</summary>
+    public void Restore(in KeptResult kept)
+    {
+        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_index, kept.Result.Key, out var isKnown);
+        if (isKnown && _lanes[place.Lane]![place.Position].Version >= kept.Result.Version)
+            return;
+        var lane = _lanes[kept.Lane] ??= new(kept.Lane);
+        place = Place.Of(kept.Lane, lane.Add(kept.Result, kept.LargeAnswer));
+        Charge(lane, kept.Result.Scope, kept.Result.Bytes);
+    }
+
+    /// <summary>Whether <see cref="Expire"/> would change anything.</summary>
+    public bool IsDue(Timestamp now) => Array.Exists(_lanes, lane => lane is not null && IsDue(lane, now));
+
+    /// <summary>Ends the guarantees, and removes the records, whose time is over at a timestamp.</summary>
     public void Expire(Timestamp now)
     {
-        while (_queue.TryPeek(out var oldest) && oldest.StoredAt.Add(TransactionLimits.IdempotencyRetention) < now)
-            Forget();
+        var isChanged = false;
+
+        // The spare lanes come last, because the others add to them.
+        for (var number = ResultLane.SpareBrief - 1; number >= 0; number--)
+            isChanged |= ExpireLane(_lanes[number], now);
+        isChanged |= ExpireLane(_lanes[ResultLane.SpareBrief], now);
+        if (!isChanged)
+            return;
+        MakeRoom(now);
+        TrimIndex();
     }
 
-    /// <summary>Captures the present results, oldest first.</summary>
-    public ChunkQueue<T>.Capture Capture() => _queue.Take();
+    /// <summary>Whether <see cref="DropSpare"/> would change anything.</summary>
+    public bool HasSpare(Timestamp now) => Array.Exists(_lanes, lane => IsDroppable(lane, now));
 
-    private void Forget()
+    /// <summary>Removes the records whose guarantee is over, for a node that is short of memory.</summary>
+    public void DropSpare(Timestamp now)
     {
-        _queue.TryPeek(out var oldest);
-        _queue.Dequeue();
-        _bytes -= oldest.Bytes;
-        if (ReferenceEquals(_entries.GetValueOrDefault(oldest.Stamp.Key), oldest))
-            _entries.Remove(oldest.Stamp.Key);
+        foreach (var lane in _lanes)
+        {
+            while (IsDroppable(lane, now))
+                Take(lane!);
+        }
+
+        TrimIndex();
+    }
+
+    /// <summary>
+    /// Removes the records whose routing key is at or above a key. The range's gate is held meanwhile, so it is one
+    /// pass, and the index keeps its arrays.
+    /// </summary>
+    public void RemoveFrom(ReadOnlySpan<byte> start)
+    {
+        var lanes = _lanes.OfType<ResultLane>().ToList();
+        Array.Clear(_lanes);
+        _index.Clear();
+        _shares.Clear();
+        _guaranteedBytes = 0;
+        foreach (var lane in lanes)
+        {
+            while (lane.Count > 0)
+            {
+                var kept = lane.Take();
+                if (kept.Result.RoutingKey.Span.SequenceCompareTo(start) < 0)
+                    Restore(kept);
+            }
+        }
+
+        TrimIndex();
+    }
+
+    public IdempotencyCapture Capture()
+    {
+        var lanes = _lanes.OfType<ResultLane>().Select(lane => lane.Capture()).ToList();
+        return new(RoomBytes, lanes.SelectMany(lane => lane));
+    }
+
+    private static bool IsDue(ResultLane lane, Timestamp now) =>
+        lane.Count > 0
+        && now > (lane.IsSpare ? lane.Oldest.Version.Add(TransactionLimits.IdempotencyRetention) : lane.Oldest.Until);
+
+    private static bool IsDroppable(ResultLane? lane, Timestamp now) =>
+        lane is { IsSpare: true, Count: > 0 } && lane.Oldest.Until < now;
+
+    /// <summary>Returns whether it changed the lane.</summary>
+    private bool ExpireLane(ResultLane? lane, Timestamp now)
+    {
+        var isChanged = false;
+        while (lane is not null && IsDue(lane, now))
+        {
+            isChanged = true;
+            if (Take(lane) is { } ended && !lane.IsSpare)
+                Restore(ended with { Lane = ResultLane.SpareFor(lane.IsBrief) });
+        }
+
+        return isChanged;
+    }
+
+    private void MakeRoom(Timestamp now)
+    {
+        while (SpareBriefBytes > RoomBytes / 16)
+            Forget(_lanes[ResultLane.SpareBrief]!, now);
+        while (DroppableBytes > RoomBytes / 4)
+        {
+            var spare = _lanes[ResultLane.Spare];
+            if (spare?.AnswerBytes > 0)
+            {
+                spare.TakeAnswer();
+            }
+            else if (spare?.Count > 0)
+            {
+                Forget(spare, now);
+            }
+            else
+            {
+                _lanes
+                    .Where(lane => lane is { IsSpare: false, AnswerBytes: > 0 })
+                    .MinBy(lane => lane!.OldestAnswered.Version)!
+                    .TakeAnswer();
+                RangeInstruments.DroppedAnswers.Add(1);
+            }
+        }
+    }
+
+    private void Forget(ResultLane spare, Timestamp now)
+    {
+        if (Take(spare) is { } forgotten && forgotten.Result.Until > now)
+            RangeInstruments.ForgottenKeys.Add(1);
+    }
+
+    private void TrimIndex()
+    {
+        if (_index.Capacity > 1024 && _index.Count < _index.Capacity / 4)
+            _index.TrimExcess(2 * _index.Count);
+    }
+
+    /// <summary>Removes the oldest record of a lane. Returns null if a newer one had replaced it.</summary>
+    private KeptResult? Take(ResultLane lane)
+    {
+        var place = Place.Of(lane.Number, lane.First);
+        var kept = lane.Take();
+        Charge(lane, kept.Result.Scope, -kept.Result.Bytes);
+        if (!_index.Remove(kept.Result.Key, out var indexed))
+            return null;
+        if (indexed == place)
+            return kept;
+        _index.Add(kept.Result.Key, indexed);
+        return null;
+    }
+
+    private void Charge(ResultLane lane, uint scope, long bytes)
+    {
+        if (lane.IsSpare)
+            return;
+        _guaranteedBytes += bytes;
+        if ((CollectionsMarshal.GetValueRefOrAddDefault(_shares, (scope, lane.IsBrief), out _) += bytes) == 0)
+            _shares.Remove((scope, lane.IsBrief));
+    }
+
+    /// <summary>What a request did.</summary>
+    /// <param name="Version">The commit timestamp.</param>
+    /// <param name="Existed">Whether the first key had a live version before.</param>
+    /// <param name="RoutingKey">The lowest key that it wrote. A repetition goes to the range of this key.</param>
+    internal readonly record struct Effect(Timestamp Version, bool Existed, ReadOnlyMemory<byte> RoutingKey)
+    {
+        /// <summary>Whether the answer must stay with the record, however long it is.</summary>
+        public bool NeedsAnswer { get; init; }
+
+        /// <summary>Whether the record gets no guarantee, and so takes none of that room.</summary>
+        public bool IsSpare { get; init; }
+    }
+
+    /// <summary>A lane and a position in it, in eight bytes.</summary>
+    private readonly record struct Place(long Value)
+    {
+        public byte Lane => unchecked((byte)Value);
+
+        public long Position => Value >> 8;
+
+        public static Place Of(byte lane, long position) => new((position << 8) | lane);
     }
 }

@@ -10,10 +10,10 @@ namespace GrainDb.Engine.State;
 /// first attempt nearly always looks into an empty one, and a flood of writes does not push them out. The owner
 /// synchronizes.
 /// </summary>
-internal sealed class LoggedWrites
+internal sealed class LoggedWrites(int maxCount)
 {
-    private readonly WriteMemory _first = new();
-    private readonly WriteMemory _repeated = new();
+    private readonly WriteMemory _first = new(maxCount);
+    private readonly WriteMemory _repeated = new(maxCount);
 
     public int Count => _first.Count + _repeated.Count;
 

@@ -14,6 +14,10 @@ internal sealed class OutcomeMemory(int maxCount)
     private readonly ChunkQueue<Entry> _queue = new();
     private Timestamp _removedUpTo;
 
+    // The oldest outcome stays as long as those would have that were removed early. So the memory is full for that
+    // time, and only that tells a reader of a checkpoint that outcomes are missing.
+    private Timestamp _fullUntil;
+
     /// <summary>
     /// The latest beginning of a transaction whose outcome was removed early; zero if none was. If such an outcome is
     /// missing for a transaction that began up to this time, the transaction may still have been decided.
@@ -39,6 +43,7 @@ internal sealed class OutcomeMemory(int maxCount)
         _queue.TryPeek(out var oldest);
         _removedUpTo = Timestamp.Later(_removedUpTo, oldest.Commit);
         ForgottenUpTo = Timestamp.Later(ForgottenUpTo, oldest.Id.Began);
+        _fullUntil = Timestamp.Later(_fullUntil, oldest.Until);
         Forget();
     }
 
@@ -61,11 +66,20 @@ internal sealed class OutcomeMemory(int maxCount)
     /// </summary>
     public void Expire(Timestamp now)
     {
-        while (_queue.TryPeek(out var oldest) && oldest.Until < now)
+        while (_fullUntil < now && _queue.TryPeek(out var oldest) && oldest.Until < now)
+        {
+            _fullUntil = Timestamp.Zero;
             Forget();
+        }
     }
 
-    public ChunkQueue<Entry>.Capture Capture() => _queue.Take();
+    public IEnumerable<Entry> Capture()
+    {
+        var fullUntil = _fullUntil;
+        return _queue
+            .Take()
+            .Select((entry, place) => place == 0 && entry.Until < fullUntil ? entry with { Until = fullUntil } : entry);
+    }
 
     private void Forget()
     {

@@ -28,4 +28,25 @@ internal static class RangeInstruments
         "By",
         "Bytes of keys and values removed by garbage collection."
     );
+
+    /// <summary>Counted by the leader or coordinator.</summary>
+    public static readonly Counter<long> RefusedKeys = Meter.CreateCounter<long>(
+        "graindb.idempotency.refused",
+        "{request}",
+        "Requests refused because there was no room for their idempotency key."
+    );
+
+    /// <summary>Counted by every replica.</summary>
+    public static readonly Counter<long> DroppedAnswers = Meter.CreateCounter<long>(
+        "graindb.idempotency.dropped",
+        "{answer}",
+        "Stored answers dropped for lack of room while their idempotency key was guaranteed."
+    );
+
+    /// <summary>Counted by every replica.</summary>
+    public static readonly Counter<long> ForgottenKeys = Meter.CreateCounter<long>(
+        "graindb.idempotency.forgotten",
+        "{key}",
+        "Idempotency keys that got no guarantee, as during an upgrade, and were forgotten for lack of room."
+    );
 }

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
@@ -82,6 +83,7 @@ public sealed partial class RangeReplica
                     try
                     {
                         more = _state.Store.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
+                        CountMemory();
                     }
                     catch (OutOfMemoryException)
                     {
@@ -100,6 +102,33 @@ public sealed partial class RangeReplica
         {
             Volatile.Write(ref _checkpointing, 0);
         }
+    }
+
+    /// <summary>
+    /// Returns about how many bytes a copy of the versions in an interval of keys has. The state must be loaded. Takes
+    /// some milliseconds per million versions.
+    /// </summary>
+    public long MeasureCopy(byte[] start, byte[]? end)
+    {
+        lock (Gate)
+            return Store.MeasureFrom(start) - (end is null ? 0 : Store.MeasureFrom(end));
+    }
+
+    /// <summary>
+    /// Up to when the versions here can be complete for a key that the range once had: until the split that took the
+    /// key, or without an end if none was applied. Null if the versions are removed. Requires the gate.
+    /// </summary>
+    internal Timestamp? FindHeldUntil(byte[] key)
+    {
+        if (IsBelow(_state.Bound))
+            return Timestamp.Max;
+        return _state
+            .Splits.FirstOrDefault(split =>
+                split.Head.Key.Span.SequenceCompareTo(key) <= 0 && IsBelow(split.BoundBefore)
+            )
+            ?.Timestamp;
+
+        bool IsBelow(RangeBound? bound) => bound is null || bound.End.Span.SequenceCompareTo(key) > 0;
     }
 
     /// <summary>Copies the state of the new range as it was at the split. Blocks, but other work continues.</summary>

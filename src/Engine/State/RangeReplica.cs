@@ -29,14 +29,14 @@ namespace GrainDb.Engine.State;
 public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 {
     // Shared by all replicas that have dropped their state, so that dropping needs no memory.
-    private static readonly RangeState Dropped = new() { IsTorn = true };
+    private static readonly RangeState Dropped = new(RangeCapacity.Default) { IsTorn = true };
 
     private readonly HardStateFile _hardState;
 
     // Held while the state is loaded or replaced. Taken after an acceptor's turn and before the gate.
     private readonly Lock _loading = new();
     private volatile CheckpointReader? _unloaded; // the checkpoint from which the chains will be loaded
-    private volatile RangeState _state = new();
+    private volatile RangeState _state;
     private int _checkpointing;
     private volatile CheckpointPace? _pace; // of the checkpoint that is being written
     private Lsn _lastChange;
@@ -51,9 +51,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     )
     {
         Options = options;
+        _state = new(options.Capacity);
         Clock = clock;
         Log = log;
         _hardState = hardState;
+        _account = new MemoryAccount(options.Memory, MemoryPart.Ranges);
         Promise = hardState.Read()
             ?? (options.IsUnfilled && !SplittingFaults.UnfilledVotes ? ReplicaFiles.Unfilled : ReplicaFiles.NoPromise);
         Configurations = new ConfigurationLog(options.InitialConfiguration);
@@ -183,7 +185,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             RangeState state;
             try
             {
-                state = RangeState.Read(checkpoint);
+                state = RangeState.Read(checkpoint, Options.Capacity);
             }
             catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
             {
@@ -215,6 +217,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         {
             _state.IsTorn = true;
             _state = Dropped;
+            _account.Close();
         }
     }
 
@@ -275,8 +278,15 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         lock (_loading)
         {
             using var checkpoint = Log.OpenNewestCheckpoint();
-            var state = RangeState.Read(checkpoint);
             using var superseded = _unloaded;
+            lock (Gate)
+            {
+                // Reads go on with the old state, unless the node cannot hold both.
+                if (IsLoaded && !Options.Memory.AskForRoom(Log.CheckpointBytes))
+                    (_unloaded, _state) = (checkpoint, new RangeState(Options.Capacity));
+            }
+
+            var state = RangeState.Read(checkpoint, Options.Capacity);
             lock (Gate)
             {
                 TakeState(state);
@@ -296,6 +306,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             throw NotLoaded;
         _state = state;
         _unloaded = null;
+        _account.Release();
+        CountMemory();
     }
 
     /// <summary>Makes a promise durable. From now on lower epochs are refused.</summary>
@@ -351,12 +363,13 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             RangeStateCheckpoint checkpoint;
             Lsn start;
             byte[] meta;
+            long stateBytes;
             lock (Gate)
             {
                 if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
                     return null;
                 state = _state;
-                start = AppliedLsn;
+                (start, stateBytes) = (AppliedLsn, state.Store.PayloadBytes);
                 meta = ConfigurationCodec.Encode(Configurations.At(start));
                 checkpoint = state.BeginCheckpoint();
             }
@@ -375,7 +388,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
             lock (Gate)
                 Configurations.Forget(start);
-            Log.TruncatePrefix(RetainFrom < start.Next ? RetainFrom : start.Next);
+            Log.Trim(stateBytes, KeptAfter(start), pace, cancellationToken);
             return start;
         }
         finally
@@ -384,6 +397,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             Volatile.Write(ref _checkpointing, 0);
         }
     }
+
+    /// <summary>The first record that the log needs after a checkpoint.</summary>
+    private Lsn KeptAfter(Lsn checkpoint) => RetainFrom < checkpoint.Next ? RetainFrom : checkpoint.Next;
 
     /// <summary>Writes a checkpoint at full speed.</summary>
     public Lsn? Checkpoint(CancellationToken cancellationToken) => Checkpoint(pace: null, cancellationToken);
@@ -455,9 +471,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         {
             if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.CollectMeanwhile))
                 return true;
+            Log.NoteStateBytes(Store.PayloadBytes);
             try
             {
                 progress = Store.CollectSlice(maxKeys);
+                CountMemory();
             }
             catch (OutOfMemoryException)
             {
@@ -481,18 +499,42 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
+    /// <summary>
+    /// Returns a GC threshold after which the replica gives disk space back; null if none would free enough. Walks over
+    /// all versions with the gate, so it is for a replica that is idle.
+    /// </summary>
+    public Timestamp? FindShrinkingThreshold()
+    {
+        lock (Gate)
+            return IsLoaded
+                ? Store.FindThresholdThatFrees(bytes => Options.Wal.IsWorthShrinking(Store.PayloadBytes, bytes))
+                : null;
+    }
+
     /// <summary>Bytes written to the log since it was opened.</summary>
     public long LoggedBytes => Log.Counters.Bytes;
 
     (long? Keys, long Bytes) ILoggedReplica.Size => (IsLoaded ? GetFigures().Keys : null, Log.BytesToCopy);
 
-    long ILoggedReplica.AllocatedBytes => GetFigures().AllocatedBytes;
+    long ILoggedReplica.AllocatedBytes
+    {
+        get
+        {
+            lock (Gate)
+                return _account.Bytes;
+        }
+    }
 
-    /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>
+    /// <summary>Whether enough was logged or collected since the last checkpoint to write another.</summary>
     public bool ShouldCheckpoint()
     {
         lock (Gate)
-            return IsLoaded && _state.Splits.Count == 0 && Log.ShouldCheckpoint(Store.PayloadBytes);
+            return IsLoaded
+                && _state.Splits.Count == 0
+                && (
+                    Log.ShouldCheckpoint(Store.PayloadBytes + Transactions.ResultBytes)
+                    || Log.ShouldShrink(Store.PayloadBytes, KeptAfter(AppliedLsn))
+                );
     }
 
     /// <summary>
@@ -515,11 +557,14 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 _state.Store.Keys,
                 _state.Store.Versions,
                 _state.Store.PayloadBytes,
-                _state.Store.AllocatedBytes,
+                _state.Store.AllocatedBytes + _state.Transactions.ResultBytes,
                 _state.Store.GcThreshold,
                 Log.Status,
                 Log.Status == WalStatus.Healthy ? null : Log.StatusReason
-            );
+            )
+            {
+                Idempotency = _state.Transactions.Idempotency.Figures.Plus(_state.Transactions.EarlierResults.Figures),
+            };
     }
 
     /// <inheritdoc/>
@@ -533,6 +578,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             _unloaded?.Dispose();
         }
 
+        lock (Gate)
+            _account.Close();
         Log.Dispose();
     }
 

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
@@ -29,6 +30,11 @@ public sealed record RangeReplicaOptions(
     /// </summary>
     public bool IsUnfilled { get; init; }
 
+    /// <summary>The guard of its node's memory.</summary>
+    public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
+
     /// <summary>The usual size of a checkpoint's blocks. The replica's gate is held while one is made.</summary>
     internal int CheckpointBlockBytes { get; init; } = 256 << 10;
+
+    internal RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
 }

@@ -40,6 +40,9 @@ public sealed class RangeSplit
     /// <summary>What the record decides.</summary>
     public SplitCodec.Head Head { get; }
 
+    /// <summary>Where the range ended before; null if it was never split.</summary>
+    internal RangeBound? BoundBefore { get; init; }
+
     /// <summary>The range's GC threshold at that moment, with which the new range begins.</summary>
     internal Timestamp GcThreshold { get; }
 

@@ -12,13 +12,13 @@ namespace GrainDb.Engine.State;
 /// log. Versions from a fuzzy checkpoint may be newer; applying their records again has no effect. The owner
 /// synchronizes.
 /// </summary>
-internal sealed class RangeState
+internal sealed class RangeState(RangeCapacity capacity)
 {
     /// <summary>The versions of all keys.</summary>
     public MvccStore Store { get; } = new();
 
     /// <summary>Intents, decisions and results.</summary>
-    public TransactionState Transactions { get; } = new();
+    public TransactionState Transactions { get; } = new(capacity);
 
     /// <summary>Where the range ends since it was last split; null if it never was.</summary>
     public RangeBound? Bound { get; private set; }
@@ -28,6 +28,9 @@ internal sealed class RangeState
 
     /// <summary>Whether a change may have ended half way. Then no checkpoint may be made of this state.</summary>
     public bool IsTorn { get; set; }
+
+    /// <summary>About the memory that it takes.</summary>
+    public long AllocatedBytes => Store.AllocatedBytes + Store.RecentBytes + Transactions.AllocatedBytes;
 
     /// <summary>Applies a record.</summary>
     /// <returns>Whether the record changed the content of a checkpoint.</returns>
@@ -48,14 +51,19 @@ internal sealed class RangeState
                 return true;
             case RangeRecordType.GcThreshold:
                 Store.SetGcThreshold(new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(record.Payload.Span)));
-                Transactions.Writes.Expire(record.Timestamp);
+                Transactions.Expire(record.Timestamp);
                 return true;
             case RangeRecordType.Prepare or RangeRecordType.Resolve or RangeRecordType.Commit:
                 Transactions.Apply(record.Type, record.Timestamp, record.Payload, Store);
                 return true;
             case RangeRecordType.Split:
                 var head = SplitCodec.Decode(record.Payload);
-                Splits.Enqueue(new RangeSplit(record, head, Store.GcThreshold, Transactions.CaptureForNewRange()));
+                Splits.Enqueue(
+                    new RangeSplit(record, head, Store.GcThreshold, Transactions.SplitOff(head.Key))
+                    {
+                        BoundBefore = Bound,
+                    }
+                );
                 Bound = new RangeBound(head.Generation, head.Key);
                 return true;
             case RangeRecordType.Import:
@@ -152,9 +160,9 @@ internal sealed class RangeState
     /// <summary>Reads the state from a checkpoint; empty without one.</summary>
     /// <exception cref="WalCorruptionException">The checkpoint is damaged.</exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content.</exception>
-    public static RangeState Read(CheckpointReader? checkpoint)
+    public static RangeState Read(CheckpointReader? checkpoint, RangeCapacity capacity)
     {
-        var state = new RangeState();
+        var state = new RangeState(capacity);
         foreach (var block in checkpoint?.ReadBlocks() ?? [])
         {
             if (RangeBound.IsBlock(block.Span))

@@ -33,5 +33,11 @@ internal static class TransactionFaults
         // An anchor may choose a commit timestamp that is not above the other prepare timestamps.
         AnchorBelowPrepares = new(),
         // A transaction with intents in other ranges waits for any transaction here, not only for younger ones.
-        AnchorWaits = new();
+        AnchorWaits = new(),
+        // A history does not wait for intents.
+        HistoryPastIntent = new(),
+        // Every older transaction's intent refuses a transaction, also if it is decided.
+        DieForDecided = new(),
+        // A range reports an abort although it may have forgotten the commit before it.
+        TrustLateAbort = new();
 }

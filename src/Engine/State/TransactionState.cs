@@ -23,8 +23,16 @@ namespace GrainDb.Engine.State;
 /// A checkpoint contains this state exactly as it was at the checkpoint's LSN (<see cref="Capture"/>), unlike the
 /// versions, which are fuzzy. The owner synchronizes.
 /// </summary>
-internal sealed class TransactionState
+internal sealed class TransactionState(RangeCapacity capacity)
 {
+    // About the bytes of one entry, with the spare room of the tables that hold it.
+    private const long PreparedBytes = 1024;
+    private const long OutcomeBytes = 128;
+    private const long WriteIdBytes = 48;
+
+    public TransactionState()
+        : this(RangeCapacity.Default) { }
+
     /// <summary>Intents and locks.</summary>
     public IntentTable Prepared { get; } = new();
 
@@ -32,10 +40,10 @@ internal sealed class TransactionState
     /// The decisions of other ranges, including aborts of transactions that were not prepared here. This range's own
     /// decisions are in <see cref="Commits"/>.
     /// </summary>
-    public OutcomeMemory Decisions { get; } = new(TransactionMemory.MaxDecisionsPerRange);
+    public OutcomeMemory Decisions { get; } = new(capacity.Decisions);
 
     /// <summary>The commits that this range decided, alone or as an anchor.</summary>
-    public OutcomeMemory Commits { get; } = new(TransactionLimits.MaxRememberedCommitsPerRange);
+    public OutcomeMemory Commits { get; } = new(capacity.Commits);
 
     /// <summary>Those commits that other participants have not all confirmed yet.</summary>
     public UnsettledCommits Unsettled { get; } = new();
@@ -44,13 +52,28 @@ internal sealed class TransactionState
     public bool IsClosed { get; set; }
 
     /// <summary>Results by idempotency key.</summary>
-    public IdempotencyMemory<StoredResult> Idempotency { get; } = new();
+    public IdempotencyMemory Idempotency { get; } = new();
+
+    /// <summary>Those that were logged without terms.</summary>
+    public EarlierResults EarlierResults { get; } = new();
+
+    /// <summary>The memory of both.</summary>
+    public long ResultBytes => Idempotency.Bytes + EarlierResults.Figures.Bytes;
 
     /// <summary>The newest plain writes by their ids.</summary>
-    public LoggedWrites Writes { get; } = new();
+    public LoggedWrites Writes { get; } = new(capacity.WriteIds);
+
+    /// <summary>About the memory of intents, outcomes, stored results and ids of writes.</summary>
+    public long AllocatedBytes =>
+        Prepared.Bytes
+        + (Prepared.Count * PreparedBytes)
+        + ((Decisions.Count + Commits.Count + Unsettled.Count) * OutcomeBytes)
+        + ResultBytes
+        + (Writes.Count * WriteIdBytes);
 
     public bool IsEmpty =>
-        Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Idempotency.Count + Writes.Count == 0
+        Prepared.Count + Decisions.Count + Commits.Count + Unsettled.Count + Writes.Count == 0
+        && Idempotency.Count + EarlierResults.Count == 0
         && !IsClosed;
 
     /// <summary>
@@ -63,6 +86,7 @@ internal sealed class TransactionState
         Decisions.Expire(timestamp);
         Commits.Expire(timestamp);
         Idempotency.Expire(timestamp);
+        EarlierResults.Expire(timestamp);
         switch (type)
         {
             case RangeRecordType.Prepare:
@@ -81,6 +105,22 @@ internal sealed class TransactionState
         }
     }
 
+    /// <summary>Returns what is stored under an idempotency key; null if nothing is.</summary>
+    public FoundResult? FindResult(string key) => Idempotency.Find(key) ?? EarlierResults.Find(key);
+
+    /// <summary>
+    /// Removes all that has expired at the timestamp of a threshold's record. A full node takes no transactions, whose
+    /// records would do that. A replica that does not gets the same state with the next such record.
+    /// </summary>
+    public void Expire(Timestamp now)
+    {
+        Writes.Expire(now);
+        Decisions.Expire(now);
+        Commits.Expire(now);
+        Idempotency.Expire(now);
+        EarlierResults.Expire(now);
+    }
+
     /// <summary>Returns the timestamp of a commit that this range decided; null if none is known.</summary>
     public Timestamp? FindCommit(TransactionId transaction) => Commits.Find(transaction) ?? Unsettled.Find(transaction);
 
@@ -90,7 +130,22 @@ internal sealed class TransactionState
     /// </summary>
     public Timestamp? FindOutcome(TransactionId transaction) =>
         FindCommit(transaction)
-        ?? (Decisions.Find(transaction) is { } decision && decision != Resolution.Fence ? decision : null);
+        ?? (FindDecision(transaction) is { } decision && decision != Resolution.Fence ? decision : null);
+
+    /// <summary>
+    /// Returns what <see cref="Decisions"/> has of a transaction, unless that is an abort and its commit may have been
+    /// removed early. A late request of recovery aborts every transaction that the range does not know, also one that
+    /// has long committed. That abort changes no data, but no client may be told of it.
+    /// </summary>
+    public Timestamp? FindDecision(TransactionId transaction) =>
+        Decisions.Find(transaction) is { } decision
+        && (
+            !decision.IsZero
+            || TransactionFaults.TrustLateAbort
+            || (transaction.Began > Decisions.ForgottenUpTo && !Commits.MayHaveForgotten(transaction))
+        )
+            ? decision
+            : null;
 
     /// <summary>Captures the present state, to encode it later.</summary>
     public TransactionStateCapture Capture() =>
@@ -98,6 +153,7 @@ internal sealed class TransactionState
             [.. Prepared.ByAge],
             Decisions.Capture(),
             Commits.Capture(),
+            EarlierResults.Capture(),
             Idempotency.Capture(),
             [.. Unsettled.ByAge],
             Decisions.ForgottenUpTo,
@@ -106,30 +162,46 @@ internal sealed class TransactionState
         );
 
     /// <summary>
-    /// Captures what a new range takes over that is split off now: decisions and results, so that late or repeated
-    /// requests get the same answer there. Commits that others have not confirmed stay with this range, which those
-    /// others know as the anchor.
+    /// Returns what a new range takes over that is split off now: decisions and results, so that late or repeated
+    /// requests get the same answer there. A result with a routing key leaves this range if its key does. Commits that
+    /// others have not confirmed stay with this range, which those others know as the anchor.
     /// </summary>
+    /// <param name="start">The first key of the new range.</param>
     /// <exception cref="InvalidDataException">A transaction is prepared. No leader writes such a log.</exception>
-    public TransactionStateCapture CaptureForNewRange() =>
-        Prepared.Count == 0 || SplittingFaults.SplitPrepared
-            ? new(
-                [],
-                SplittingFaults.ForgetDecisions ? [] : Decisions.Capture(),
-                SplittingFaults.ForgetDecisions ? [] : Commits.Capture(),
-                SplittingFaults.ForgetResults ? [] : Idempotency.Capture(),
-                [],
-                Decisions.ForgottenUpTo,
-                IsClosed,
-                SplittingFaults.ForgetWriteIds ? LoggedWritesCapture.Empty : Writes.Capture()
-            )
-            : throw new InvalidDataException($"the range is split although {Prepared.Count} transactions are prepared");
+    public TransactionStateCapture SplitOff(ReadOnlyMemory<byte> start)
+    {
+        if (Prepared.Count > 0 && !SplittingFaults.SplitPrepared)
+            throw new InvalidDataException($"the range is split although {Prepared.Count} transactions are prepared");
+        var (results, bound) = (Idempotency.Capture(), start.ToArray());
+        Idempotency.RemoveFrom(bound);
+        return new(
+            [],
+            SplittingFaults.ForgetDecisions ? [] : Decisions.Capture(),
+            SplittingFaults.ForgetDecisions ? [] : Commits.Capture(),
+            EarlierResults.Capture(),
+            SplittingFaults.ForgetResults
+                ? IdempotencyCapture.Empty
+                : results.Where(result => result.RoutingKey.IsEmpty || IsUpper(result)),
+            [],
+            Decisions.ForgottenUpTo,
+            IsClosed,
+            SplittingFaults.ForgetWriteIds ? LoggedWritesCapture.Empty : Writes.Capture()
+        );
+
+        bool IsUpper(StoredResult result) => result.RoutingKey.Span.SequenceCompareTo(bound) >= 0;
+    }
 
     private void Apply(Resolution resolution, Timestamp timestamp, MvccStore store)
     {
         if (resolution == Resolution.Closed)
         {
             IsClosed = true;
+            return;
+        }
+
+        if (resolution == ResolveCodec.DropSpare)
+        {
+            Idempotency.DropSpare(timestamp);
             return;
         }
 
@@ -158,7 +230,12 @@ internal sealed class TransactionState
                 );
             ApplyWrites(prepared, resolution.CommitTimestamp, store);
             if (prepared.Idempotency is { } stamp)
-                Idempotency.Add(new(Copy(stamp), resolution.CommitTimestamp, prepared.Existed, timestamp));
+            {
+                var lowest = prepared.Writes.Aggregate(default(ReadOnlyMemory<byte>), (low, write) =>
+                    Lower(low, write.Key)
+                );
+                Remember(stamp, prepared.Terms, new(resolution.CommitTimestamp, prepared.Existed, lowest), timestamp);
+            }
         }
 
         Decisions.Add(new(prepared.Id, resolution.CommitTimestamp, prepared.Deadline));
@@ -183,14 +260,19 @@ internal sealed class TransactionState
     {
         var (head, writes) = CommitCodec.Decode(payload);
         var origin = head.Transaction.IsNone ? (VersionOrigin?)null : new(head.Transaction, Timestamp.Zero);
+        var lowest = default(ReadOnlyMemory<byte>);
         foreach (var write in writes)
+        {
             ApplyVersion(store, write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, origin, write.Stored.Span);
+            lowest = Lower(lowest, write.Key);
+        }
+
         if (origin is not null)
             Commits.Add(new(head.Transaction, commit, head.Deadline.Add(TransactionLimits.RetryWindow)));
         if (head.Others.Length > 0)
             Unsettled.Add(new(head.Transaction, commit, head.Others));
         if (head.Stamp is { } stamp)
-            Idempotency.Add(new(Copy(stamp), commit, head.Existed, commit));
+            Remember(stamp, head.Terms, new(commit, head.Existed, lowest), commit);
     }
 
     private static void ApplyVersion(
@@ -216,11 +298,19 @@ internal sealed class TransactionState
         ArrayPool<byte>.Shared.Return(bytes);
     }
 
-    /// <summary>The stamp is kept for long, so copy its answer, which is a part of a payload.</summary>
-    private static IdempotencyStamp Copy(IdempotencyStamp stamp) =>
-        stamp with
+    /// <summary>No key is empty, so an empty one stands for none.</summary>
+    private static ReadOnlyMemory<byte> Lower(ReadOnlyMemory<byte> lowest, ReadOnlyMemory<byte> key) =>
+        lowest.IsEmpty || key.Span.SequenceCompareTo(lowest.Span) < 0 ? key : lowest;
+
+    private void Remember(IdempotencyStamp stamp, StampTerms? terms, IdempotencyMemory.Effect effect, Timestamp now)
+    {
+        if (terms is { } logged)
         {
-            Answer = stamp.Answer.ToArray(),
-            OtherKey = null,
-        };
+            Idempotency.Add(stamp, logged, effect, now);
+            return;
+        }
+
+        // The stamp is kept for long, so copy its answer, which is a part of a payload.
+        EarlierResults.Add(new(stamp with { Answer = stamp.Answer.ToArray() }, effect.Version, effect.Existed, now));
+    }
 }

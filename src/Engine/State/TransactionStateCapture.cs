@@ -17,7 +17,7 @@ namespace GrainDb.Engine.State;
 /// section 2, decisions remembered,
 /// section 3, commits decided here, oldest first:
 ///            16 transaction | u64 commit timestamp, 0: aborted | u64 remembered until
-/// section 4, results by idempotency key, oldest first:
+/// section 4, results by idempotency key that have no terms, oldest first:
 ///            u64 commit timestamp | u8 1 existed | u64 stored at | stamp (<see cref="StampCodec"/>)
 /// section 5, commits decided here that are not settled, oldest first:
 ///            16 transaction | u64 commit timestamp | u16 others, each: i64 range
@@ -25,14 +25,17 @@ namespace GrainDb.Engine.State;
 /// section 7, closed: u8 1
 /// section 8, ids of writes that were forgotten: u64 latest of first attempts | u64 latest of repetitions
 /// section 9, writes by their ids: <see cref="LoggedWrite"/>
+/// section 10, room for idempotency records: u64 bytes
+/// section 11, idempotency records: <see cref="KeptResult"/>
 /// </code>
 /// A section may fill several blocks. Sections are in order, and empty ones are left out.
 /// </summary>
 internal sealed class TransactionStateCapture(
     IReadOnlyCollection<PreparedTransaction> prepared,
-    IReadOnlyCollection<OutcomeMemory.Entry> decisions,
-    IReadOnlyCollection<OutcomeMemory.Entry> commits,
-    IReadOnlyCollection<StoredResult> idempotency,
+    IEnumerable<OutcomeMemory.Entry> decisions,
+    IEnumerable<OutcomeMemory.Entry> commits,
+    IReadOnlyCollection<EarlierResult> earlierResults,
+    IdempotencyCapture results,
     IReadOnlyCollection<UnsettledCommit> unsettled,
     Timestamp forgottenUpTo,
     bool isClosed,
@@ -43,12 +46,14 @@ internal sealed class TransactionStateCapture(
     private const byte PreparedSection = 1;
     private const byte DecisionSection = 2;
     private const byte CommitSection = 3;
-    private const byte IdempotencySection = 4;
+    private const byte EarlierResultsSection = 4;
     private const byte UnsettledSection = 5;
     private const byte ForgottenSection = 6;
     private const byte ClosedSection = 7;
     private const byte ForgottenWritesSection = 8;
     private const byte WritesSection = 9;
+    private const byte RoomSection = 10;
+    private const byte ResultsSection = 11;
     private const int HeaderBytes = 6;
 
     /// <summary>Whether a block of a checkpoint has data about transactions.</summary>
@@ -60,7 +65,7 @@ internal sealed class TransactionStateCapture(
         Blocks(PreparedSection, prepared, WritePrepared, maxBytes)
             .Concat(Blocks(DecisionSection, decisions, WriteOutcome, maxBytes))
             .Concat(Blocks(CommitSection, commits, WriteOutcome, maxBytes))
-            .Concat(Blocks(IdempotencySection, idempotency, WriteResult, maxBytes))
+            .Concat(Blocks(EarlierResultsSection, earlierResults, WriteResult, maxBytes))
             .Concat(Blocks(UnsettledSection, unsettled, WriteUnsettled, maxBytes))
             .Concat(
                 Blocks(
@@ -93,7 +98,16 @@ internal sealed class TransactionStateCapture(
                     static (write, block) => write.WriteEntry(new PayloadWriter(block)),
                     maxBytes
                 )
-            );
+            )
+            .Concat(
+                Blocks(
+                    RoomSection,
+                    results.RoomBytes == 0 ? Array.Empty<long>() : [results.RoomBytes],
+                    static (room, block) => new PayloadWriter(block).Int64(room),
+                    maxBytes
+                )
+            )
+            .Concat(Blocks(ResultsSection, results.Results, static (kept, block) => kept.Write(new(block)), maxBytes));
 
     /// <summary>
     /// Adds the content of a block to a new state. Blocks must come in the order in which they were written.
@@ -121,10 +135,12 @@ internal sealed class TransactionStateCapture(
                 case CommitSection:
                     into.Commits.Add(new(input.Transaction(), input.Timestamp(), input.Timestamp()));
                     break;
-                case IdempotencySection:
+                case EarlierResultsSection:
                     var (commit, existed, stored) = (input.Timestamp(), input.Flags(1) == 1, input.Timestamp());
                     var stamp = StampCodec.Read(input);
-                    into.Idempotency.Add(new(stamp with { Answer = stamp.Answer.ToArray() }, commit, existed, stored));
+                    into.EarlierResults.Add(
+                        new(stamp with { Answer = stamp.Answer.ToArray() }, commit, existed, stored)
+                    );
                     break;
                 case UnsettledSection:
                     into.Unsettled.Add(new(input.Transaction(), input.Timestamp(), ReadRanges(input)));
@@ -140,6 +156,14 @@ internal sealed class TransactionStateCapture(
                     break;
                 case WritesSection:
                     into.Writes.Add(LoggedWrite.ReadEntry(input));
+                    break;
+                case RoomSection:
+                    into.Idempotency.RoomBytes = input.UInt64() is var room and <= uint.MaxValue
+                        ? (long)room
+                        : throw input.Bad("the room for idempotency records is too large");
+                    break;
+                case ResultsSection:
+                    into.Idempotency.Restore(KeptResult.Read(input));
                     break;
                 default:
                     throw new InvalidDataException($"a block of transactions has an unknown section {section}");
@@ -227,7 +251,7 @@ internal sealed class TransactionStateCapture(
         return ranges;
     }
 
-    private static void WriteResult(StoredResult entry, ArrayBufferWriter<byte> block)
+    private static void WriteResult(EarlierResult entry, ArrayBufferWriter<byte> block)
     {
         var output = new PayloadWriter(block);
         output.Timestamp(entry.Version);

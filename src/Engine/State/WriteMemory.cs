@@ -9,9 +9,10 @@ namespace GrainDb.Engine.State;
 /// there is no index: a search goes back from the newest entry, and ends where all earlier ids are older than the one
 /// that it looks for. The owner synchronizes.
 /// </summary>
-internal sealed class WriteMemory
+/// <param name="maxCount">The most writes. Beyond it the oldest are removed early.</param>
+internal sealed class WriteMemory(int maxCount)
 {
-    /// <summary>The most writes. Beyond it the oldest are removed early.</summary>
+    /// <summary>The most writes in the product.</summary>
     public const int MaxCount = 131_072;
 
     /// <summary>
@@ -38,7 +39,7 @@ internal sealed class WriteMemory
         _queue.Enqueue(
             new(write, Timestamp.Later(write.Id.Issued, Count > 0 ? _queue[Count - 1].Latest : ForgottenUpTo))
         );
-        if (Count > MaxCount)
+        if (Count > maxCount)
             Forget();
     }
 

@@ -54,6 +54,9 @@ public sealed record CoordinatorContext
     /// <summary>Puts this node's region into a new id (<see cref="TransactionOrigin"/>).</summary>
     public Func<TransactionId, TransactionId> WithOrigin { get; init; } = static id => id;
 
+    /// <summary>Puts the id of an API key into the new id of a one-request transaction.</summary>
+    public Func<TransactionId, string, TransactionId> WithOwner { get; init; } = static (id, _) => id;
+
     /// <summary>Whether <see cref="ReadClocks"/> must ask nodes of other regions.</summary>
     public Func<bool> AreClocksFar { get; init; } = static () => false;
 
@@ -92,6 +95,12 @@ public sealed record CoordinatorContext
 
     /// <summary>Returns another id for a transaction that began then.</summary>
     public TransactionId NewId(Timestamp began) => WithOrigin(new(began, Random()));
+
+    /// <summary>Returns another id for a one-request transaction that began then.</summary>
+    /// <param name="began">When it began.</param>
+    /// <param name="owner">See <see cref="TransactRequest.Owner"/>.</param>
+    public TransactionId NewId(Timestamp began, string? owner) =>
+        owner is null ? NewId(began) : WithOwner(NewId(began), owner);
 
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 

@@ -161,7 +161,8 @@ internal sealed class DistributedCommit
     /// Commits in the anchor, and repeats attempts without an answer. A refusal after such an attempt is not final,
     /// because the earlier attempt may still arrive. So the anchor is then asked to abort, and its answer holds for all
     /// attempts. A refusal because of the deadline is final too. If other ranges have prepared, every refusal is
-    /// confirmed in this way: the reason for it may disappear, and the network may deliver the same request again.
+    /// confirmed in this way: the reason for it may disappear, and the network may deliver the same request again. The
+    /// exception is an anchor that is unavailable or cut off, which can confirm nothing.
     /// </summary>
     private async Task<CommitOutcome> CommitAsync(Timestamp after, TimeBudget budget)
     {
@@ -175,10 +176,10 @@ internal sealed class DistributedCommit
                 return CommitOutcome.RepeatedAs(repeated);
             if (answer.Failure is not { } failure)
                 return Committed(answer.CommitTimestamp);
-            var (isRefused, isTaken) = (
-                failure.Outcome == Outcome.NotApplied,
-                failure.Code is not (ErrorCode.Unavailable or ErrorCode.Overloaded)
-            );
+            var isRefused = failure.Outcome == Outcome.NotApplied;
+
+            // An overloaded anchor has a leader, and most of its bounds do not apply to an abort.
+            var isTaken = failure.Code != ErrorCode.Unavailable;
             mayHaveHappened |= !isRefused;
             if (
                 isRefused

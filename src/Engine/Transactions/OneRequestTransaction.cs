@@ -75,11 +75,16 @@ public sealed class OneRequestTransaction
     {
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
+        var used = new HashSet<TransactionId>();
         for (var failed = 1; ; failed++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
-            // attempt, so that it does not lose against others forever.
-            var transaction = _context.NewId(began);
+            // attempt, so that it does not lose against others forever. An owner may leave only 16 random bits.
+            TransactionId transaction;
+            do
+            {
+                transaction = _context.NewId(began, _request.Owner);
+            } while (_request.Owner is not null && !used.Add(transaction));
             var result = await AttemptAsync(
                 transaction,
                 settles: failed > AttemptsWithoutClocks || !_context.AreClocksFar(),
@@ -201,7 +206,7 @@ public sealed class OneRequestTransaction
         if (result.Failure is { } failure)
             return TransactResult.Failed(failure);
         if (transaction.Repeated is { } repeated)
-            return Repeat(repeated, transaction.Id);
+            return RepeatedAnswers.OfTransaction(repeated, transaction.Id);
         return new TransactResult
         {
             Committed = true,
@@ -225,29 +230,10 @@ public sealed class OneRequestTransaction
                 budget
             ) switch
             {
-                { Repeated: { } repeated } => Repeat(repeated, transaction.Id),
+                { Repeated: { } repeated } => RepeatedAnswers.OfTransaction(repeated, transaction.Id),
                 { Failure: { } failure } => TransactResult.Failed(failure),
                 _ => null,
             };
-
-    private static TransactResult Repeat(IdempotencyRecord record, TransactionId transaction) =>
-        TransactAnswer.TryDecode(record.Answer, out var reads, out var increments)
-            ? new TransactResult
-            {
-                Committed = true,
-                CommitTimestamp = record.Version,
-                Reads = reads,
-                Increments = increments,
-                Repeated = record,
-                Transaction = transaction,
-            }
-            : TransactResult.Failed(
-                new Failure(
-                    ErrorCode.Internal,
-                    Outcome.Applied,
-                    $"the request took effect at {record.Version}, but its answer is unreadable"
-                )
-            );
 
     private static Failure AnswerTooLarge =>
         Failure.NotApplied(

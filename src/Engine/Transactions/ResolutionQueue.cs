@@ -29,8 +29,7 @@ public sealed class ResolutionQueue(
     /// <summary>The most settled commits of one call.</summary>
     private const int MaxSettledPerCall = ResolveCodec.MaxDecisions;
 
-    /// <summary>The most waiting decisions. Beyond it, recovery and the anchors send them.</summary>
-    private const int MaxWaiting = 100_000;
+    internal const int DefaultMaxWaiting = 100_000;
 
     /// <summary>How long notices about settled commits are collected.</summary>
     private static readonly TimeSpan SettleDelay = TimeSpan.FromMilliseconds(500);
@@ -41,6 +40,12 @@ public sealed class ResolutionQueue(
     private readonly Dictionary<Destination, Dictionary<TransactionId, Waiting>> _ranges = [];
     private int _waiting;
     private bool _isStopped;
+
+    /// <summary>
+    /// From so many waiting decisions on, a range that has its share of them gets no more; recovery and the anchors try
+    /// again. Other ranges still get theirs, because recovery needs this queue too, and one that is down can fill it.
+    /// </summary>
+    internal int MaxWaiting { get; init; } = DefaultMaxWaiting;
 
     /// <summary>The number of unconfirmed decisions. A decision counts once for each participant.</summary>
     public int Count
@@ -103,7 +108,7 @@ public sealed class ResolutionQueue(
                 return Task.FromResult(false);
             if (_ranges.TryGetValue(destination, out queue) && queue.TryGetValue(resolution.Transaction, out var known))
                 return known.Confirmed.Task;
-            if (_waiting == MaxWaiting)
+            if (_waiting >= MaxWaiting && queue?.Count > (MaxWaiting - 1) / Math.Max(_ranges.Count, 1))
                 return Task.FromResult(false);
             _waiting++;
             isIdle = queue is null;

@@ -165,6 +165,7 @@ public sealed partial class TransactionCoordinator
         {
             // A repeated request gets the outcome of the first one.
             _outcome = outcome.Repeated is null ? outcome : outcome with { Status = TransactionStatus.Committed };
+            _writes.Clear();
         }
     }
 

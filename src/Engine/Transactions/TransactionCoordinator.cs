@@ -22,7 +22,7 @@ public sealed partial class TransactionCoordinator
     private readonly CoordinatorContext _context;
     private readonly TransactionOptions _options;
     private readonly TransactionReads _reads;
-    private readonly WriteBuffer _writes = new();
+    private readonly WriteBuffer _writes;
     private readonly Dictionary<string, Timestamp> _keyspaces = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
     private TaskCompletionSource<CommitResult>? _commit;
@@ -34,21 +34,29 @@ public sealed partial class TransactionCoordinator
     /// <param name="context">The node's context.</param>
     /// <param name="id">The transaction's new id (<see cref="CoordinatorContext.NewId()"/>).</param>
     /// <param name="options">Valid options; see <see cref="WhyNotBegin"/>.</param>
-    public TransactionCoordinator(CoordinatorContext context, TransactionId id, TransactionOptions options)
-        : this(context, id, id.Began, options) { }
+    /// <param name="room">Limits its writes. With it, the caller must end the transaction.</param>
+    public TransactionCoordinator(
+        CoordinatorContext context,
+        TransactionId id,
+        TransactionOptions options,
+        WriteRoom? room = null
+    )
+        : this(context, id, id.Began, options, room) { }
 
     /// <summary>Begins another attempt of an earlier transaction. Its snapshot is newer than its id.</summary>
     internal TransactionCoordinator(
         CoordinatorContext context,
         TransactionId id,
         Timestamp now,
-        TransactionOptions options
+        TransactionOptions options,
+        WriteRoom? room = null
     )
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(options);
         _context = context;
         _options = options;
+        _writes = new WriteBuffer(room);
         Id = id;
         ExpiresAt = id.Began.Add(options.Duration).ToTime();
         _reads = new TransactionReads(
@@ -381,6 +389,7 @@ public sealed partial class TransactionCoordinator
     private void Abort(Failure why)
     {
         _outcome = CommitOutcome.Aborted(why);
+        _writes.Clear();
     }
 
     private Failure Expired(string why) =>

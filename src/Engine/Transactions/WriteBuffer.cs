@@ -9,8 +9,12 @@ namespace GrainDb.Engine.Transactions;
 /// The writes of a transaction before its commit, by routing key. If a key is written several times, the last write
 /// counts, but with the condition of the first one, which describes what the commit will find. Not thread-safe.
 /// </summary>
-internal sealed class WriteBuffer
+/// <param name="room">Shared with the node's other open transactions; null if something else limits the memory.</param>
+internal sealed class WriteBuffer(WriteRoom? room = null)
 {
+    /// <summary>About the objects of one write.</summary>
+    private const int OverheadPerWrite = 256;
+
     private readonly Dictionary<string, SortedDictionary<ReadOnlyMemory<byte>, KeyWrite>> _keyspaces = [];
     private long _bytes;
 
@@ -20,6 +24,8 @@ internal sealed class WriteBuffer
     /// <summary>The writes by keyspace, with routing keys.</summary>
     public IEnumerable<(string Keyspace, IReadOnlyCollection<KeyWrite> Writes)> Keyspaces =>
         _keyspaces.Select(keyspace => (keyspace.Key, (IReadOnlyCollection<KeyWrite>)keyspace.Value.Values));
+
+    private long Held => _bytes + (Count * OverheadPerWrite);
 
     /// <summary>Returns the write of a routing key; null if there is none.</summary>
     public KeyWrite? Find(string keyspace, ReadOnlyMemory<byte> key) =>
@@ -42,12 +48,22 @@ internal sealed class WriteBuffer
                 ErrorCode.TransactionTooLarge,
                 $"the transaction already writes {Count} keys, which is the limit"
             );
+        var count = Count + (before is null ? 1 : 0);
+        if (room?.Change(Held, bytes + (count * OverheadPerWrite)) is { } noRoom)
+            return noRoom;
         if (!_keyspaces.TryGetValue(keyspace, out var writes))
             _keyspaces.Add(keyspace, writes = new(KeyComparer.Instance));
         writes[write.Key] = before is null ? write : write with { Condition = before.Condition };
-        Count += before is null ? 1 : 0;
-        _bytes = bytes;
+        (Count, _bytes) = (count, bytes);
         return null;
+    }
+
+    /// <summary>Gives the memory back, because an ended transaction is kept for its answer.</summary>
+    public void Clear()
+    {
+        room?.Change(Held, 0);
+        _keyspaces.Clear();
+        (Count, _bytes) = (0, 0);
     }
 
     /// <summary>Adds the writes to a page that was read.</summary>

@@ -25,10 +25,20 @@ public sealed record WalOptions
     public long MinCheckpointBytes { get; init; } = 16 << 20;
 
     /// <summary>
+    /// A checkpoint is also due when the state has lost this many bytes, and more than half of its size. It and
+    /// its copy then replace all older files.
+    /// </summary>
+    public long MinShrunkBytes { get; init; } = 1 << 20;
+
+    /// <summary>
     /// Free space that segments leave on the volume. When the log must stop, checkpoints, which let it shrink, and hard
     /// states still fit. Half of it may be used for the first records of leaders, without which nothing can be read.
     /// </summary>
     public long ReservedFreeBytes { get; init; } = 4 << 20;
+
+    /// <summary>Whether the files are worth writing anew after a state of a size has lost some of its bytes.</summary>
+    internal bool IsWorthShrinking(long stateBytes, long lostBytes) =>
+        lostBytes > Math.Max(stateBytes - lostBytes, MinShrunkBytes);
 
     internal void Check(string parameterName)
     {
@@ -42,7 +52,7 @@ public sealed record WalOptions
                     + "and FirstSegmentBytes not above MaxSegmentBytes",
                 parameterName
             );
-        if (MinCheckpointBytes < 0 || ReservedFreeBytes < 0)
+        if (MinCheckpointBytes < 0 || MinShrunkBytes < 0 || ReservedFreeBytes < 0)
             throw new ArgumentException("sizes must not be negative", parameterName);
     }
 }

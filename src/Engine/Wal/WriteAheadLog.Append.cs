@@ -36,6 +36,7 @@ public sealed partial class WriteAheadLog
         var framedBytes = BatchFrame.Bytes + batch.RecordBytes;
         if (!_active.Fits(framedBytes))
             Rotate(framedBytes, fromReserve: false);
+        _isRoomPromised = false;
         try
         {
             _file.Write(_active.End, batch.Framed(_active.Salt));
@@ -103,6 +104,7 @@ public sealed partial class WriteAheadLog
         var framedBytes = BatchFrame.Bytes + recordBytes;
         if (!_active.Fits(framedBytes) || (_activeIsOfReserve && !fromReserve))
             Rotate(framedBytes, fromReserve);
+        _isRoomPromised = true;
         lock (_gate)
         {
             if (fromReserve)
@@ -112,19 +114,13 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>
-    /// Begins a new segment. The new segment is durable before the old one is sealed. So a seal without a next segment
-    /// proves that a file was lost, and so do records after an unsealed segment. If the active segment is empty and too
-    /// small, the new one has the same name and replaces it.
-    /// </summary>
+    /// <summary>Begins the segment that an append needs. Without room for it the log is full.</summary>
     private void Rotate(int neededBytes, bool fromReserve)
     {
-        var full = _active;
-        Segment next;
         try
         {
-            var wanted = Math.Clamp(full.Capacity * 2, _options.FirstSegmentBytes, _options.MaxSegmentBytes);
-            next = CreateNext(wanted, neededBytes, fromReserve);
+            var wanted = Math.Clamp(_active.Capacity * 2, _options.FirstSegmentBytes, _options.MaxSegmentBytes);
+            BeginSegment(wanted, neededBytes, fromReserve);
         }
         catch (DiskFullException exception)
         {
@@ -132,7 +128,22 @@ public sealed partial class WriteAheadLog
                 (_status, _statusReason) = (WalStatus.DiskFull, exception.Message);
             throw;
         }
-        catch (Exception exception)
+    }
+
+    /// <summary>
+    /// The new segment is durable before the old one is sealed. So a seal without a next segment proves that a file was
+    /// lost, and so do records after an unsealed segment. If the active segment is empty, the new one has the same name
+    /// and replaces it.
+    /// </summary>
+    private void BeginSegment(long wantedBytes, int neededBytes, bool fromReserve)
+    {
+        var full = _active;
+        Segment next;
+        try
+        {
+            next = CreateNext(wantedBytes, neededBytes, fromReserve);
+        }
+        catch (Exception exception) when (exception is not DiskFullException)
         {
             throw Break("creating a segment failed", exception);
         }
@@ -194,11 +205,16 @@ public sealed partial class WriteAheadLog
     {
         if (Interlocked.Exchange(ref _appending, 1) != 0)
             throw new InvalidOperationException("the log is being changed by another caller");
+        _appender.Enter();
         return new(this);
     }
 
     private readonly struct AppenderTurn(WriteAheadLog log) : IDisposable
     {
-        public void Dispose() => Volatile.Write(ref log._appending, 0);
+        public void Dispose()
+        {
+            log._appender.Exit();
+            Volatile.Write(ref log._appending, 0);
+        }
     }
 }

@@ -29,6 +29,9 @@ public sealed partial class WriteAheadLog : IDisposable
     private readonly RangeId _range;
     private readonly Guid _incarnation;
 
+    // Held by the current appender, and while a checkpoint ends the active segment. Taken before the other locks.
+    private readonly Lock _appender = new();
+
     // Held while files are deleted or replaced, so that truncations, snapshots and new checkpoints exclude each other.
     // Taken before the gate.
     private readonly Lock _removing = new();
@@ -57,6 +60,7 @@ public sealed partial class WriteAheadLog : IDisposable
     private Segment _active;
     private IWalFile _file;
     private bool _markedClosed;
+    private bool _isRoomPromised; // by EnsureRoom, for the next append
     private bool _activeIsOfReserve; // its free space belongs to the reserve
     private bool _disposed;
     private int _appending;
@@ -95,6 +99,7 @@ public sealed partial class WriteAheadLog : IDisposable
             CheckpointLsn,
             recovery.ClosedCleanly
         );
+        _wasOpenedBloated = IsBloated();
         _active = _segments[^1];
         _file = fileSystem.Open(_active.Path);
     }
@@ -200,6 +205,9 @@ public sealed partial class WriteAheadLog : IDisposable
             return _checkpoints.NewestBytes + (long)(BytesSinceCheckpoint * (1 - frames));
         }
     }
+
+    /// <summary>The size of the newest checkpoint; zero without one.</summary>
+    internal long CheckpointBytes => _checkpoints.NewestBytes;
 
     /// <summary>Counters for metrics.</summary>
     public WalCounters Counters

@@ -1,5 +1,6 @@
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Access;
 
@@ -14,6 +15,13 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
     public bool RecordsWriters => cache.Current?.RecordsWriters == true;
 
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
+
+    public bool Owns(string id, TransactionId transaction) =>
+        (
+            cache.Current is { } snapshot
+            && TransactionOwner.Sign(transaction, snapshot.Catalog.DatabaseId, TransactionOwner.AnyNode, id)
+                == transaction
+        ) || TransactionOwner.IsMarked(transaction, id);
 
     public async Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).ApiKeys.Values;
@@ -67,14 +75,12 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
             var snapshot = await meta.RefreshAsync(cancellationToken);
             if (!snapshot.ApiKeys.TryGetValue(id, out var key))
                 return null;
-            if (
-                await meta.TryChangeAsync(
-                    snapshot,
-                    snapshot.Catalog,
-                    [MetaChange.Delete(MetaRows.ApiKeyPrefix + id)],
-                    cancellationToken
-                )
-            )
+            MetaChange[] rows =
+            [
+                MetaChange.Delete(MetaRows.ApiKeyPrefix + id),
+                MetaChange.Put(MetaRows.RevokedKeysKey, snapshot.RevokedKeys.With(id)),
+            ];
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken))
                 return key;
         }
     }

@@ -149,7 +149,8 @@ internal sealed class KeyspaceTransfer(
                 isWrite: false,
                 waitsForLeader: true,
                 CallTimeout,
-                run.Stopping
+                run.Stopping,
+                snapshot => [snapshot.FindActive(map.Keyspace.Name)?.Find(key)]
             );
             return result?.Failure is { } failure ? throw new GrainDbException(failure) : result;
         });

@@ -6,6 +6,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -16,13 +17,15 @@ namespace GrainDb.Grains.Backups;
 
 /// <summary>
 /// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden
-/// keyspaces and fills them; (4) shows all of them and ends the job, in one write. After a crash before (4),
-/// <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
+/// keyspaces, reserves room and fills them; (4) shows all of them and ends the job, in one write. After a crash before
+/// (4), <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
 /// </summary>
 internal sealed class RestoreSteps(
     KeyspaceTransfer transfer,
     KeyspaceCatalog catalog,
     MetaCache meta,
+    LiveNodes live,
+    CopyRoom room,
     CoordinatorContext context,
     IGrainFactory grains,
     IEnumerable<SagaDefinition> builtIn
@@ -166,6 +169,46 @@ internal sealed class RestoreSteps(
             );
     }
 
+    /// <summary>
+    /// Reads the versions once more to tell what each range gets: the size of the files says little, because keys are
+    /// not spread evenly, and old versions are left out.
+    /// </summary>
+    private async Task ReserveAsync(JobRun run, KeyspaceMap map, IEnumerable<IReadOnlyList<MvccRow>> blocks)
+    {
+        var (sizes, isStrong) = (new long[map.Ranges.Count], map.Keyspace.Family == KeyspaceFamily.Strong);
+        foreach (var block in blocks)
+        {
+            await run.ContinueAsync();
+            foreach (var (key, version) in block)
+                sizes[map.IndexOf((isStrong ? key : map.RoutingKeyOf(key)).Span)] += key.Length + version.Value.Length;
+        }
+
+        foreach (var (range, bytes) in map.Ranges.Zip(sizes).Where(sized => sized.Second > 0))
+        {
+            await run.ContinueAsync();
+            var request = new RoomRequest(range.Id, bytes, Waiting: range.Id);
+            var refusals = await Task.WhenAll(range.Nodes.Select(name => TryReserveAsync(name, request)));
+            if (refusals.OfType<Failure>().FirstOrDefault() is { } refused)
+                throw BackupFailures.Of(
+                    refused.Code,
+                    $"keyspace '{map.Keyspace.Name}' is not restored: {refused.Detail}"
+                );
+        }
+    }
+
+    /// <summary>A restore goes on without a node that does not answer.</summary>
+    private async Task<Failure?> TryReserveAsync(string name, RoomRequest request)
+    {
+        try
+        {
+            return live.Find(name) is null ? null : await room.ReserveAsync(name, request);
+        }
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        {
+            return null;
+        }
+    }
+
     private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
     {
         var at = plan.At;
@@ -173,6 +216,7 @@ internal sealed class RestoreSteps(
         // A chain has all versions since its full backup, which may be far more than the cluster ever held in memory.
         var floor = Timestamp.Later(saved.Part.HistoryFrom, at.Add(-map.Keyspace.Retention));
         var blocks = RestorePlan.NeedsHistory(map.Keyspace) ? saved.ReadBetween(floor, at) : saved.ReadBlocks();
+        await ReserveAsync(run, map, blocks);
         if (SystemKeyspaces.HasSagas(map.Keyspace.Name))
         {
             var sagas = new RestoredSagas(at, context.Clock.Now());

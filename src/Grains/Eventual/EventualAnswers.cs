@@ -1,6 +1,7 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Eventual;
@@ -11,9 +12,10 @@ namespace GrainDb.Grains.Eventual;
 internal sealed class EventualAnswers(EventualHost host)
 {
     public async Task<MergeAnswer> MergeAsync(RangeId partition, MergeRequest request) =>
-        await host.FindAsync(partition, request.Replica) is { } replica
-            ? await replica.MergeAsync(request)
-            : new(EventualOutcome.UnknownReplica, "");
+        await host.FindAsync(partition, request.Replica) is { } replica ? await replica.MergeAsync(request)
+        : host.LacksRoom(partition)
+            ? new(EventualOutcome.Unable, "its node has no memory to load it") { Memory = MemoryLevel.Exhausted }
+        : new(EventualOutcome.UnknownReplica, "");
 
     public async Task<StateAnswer> ReadAsync(RangeId partition, StateRequest request) =>
         await host.FindAsync(partition, request.Replica) is { } replica

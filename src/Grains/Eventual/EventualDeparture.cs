@@ -13,6 +13,7 @@ namespace GrainDb.Grains.Eventual;
 /// Deletes this node's replicas that left their partitions. Before that each is compared with those that stay: a write
 /// of level one, or one that the node took while it was cut off, may be nowhere else. Only the node itself deletes
 /// them, after it has read their rows, so nobody with an old view deletes one that counts.
+/// <see cref="Departure"/> decides, also when a replica is set aside or reinstated instead.
 /// </summary>
 internal sealed class EventualDeparture(
     NodeOptions node,
@@ -26,18 +27,24 @@ internal sealed class EventualDeparture(
     ILogger<EventualDeparture> logger
 )
 {
-    /// <summary>Replicas that leave in one round.</summary>
+    /// <summary>Replicas that leave in one round. They are drawn, so that waiting ones block no others.</summary>
     private const int MaxAtOnce = 16;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private long? _looked;
+    /// <summary>A comparison may fail for a moment while a partition changes. That needs no log line.</summary>
+    private static readonly TimeSpan QuietWait = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range
-    /// for hours.
+    /// Why attempts have failed since the last round without a wait. The log has each reason once, because a region may
+    /// be cut off from the meta range for hours.
     /// </summary>
-    private string? _problem;
+    private readonly HashSet<string> _told = new(StringComparer.Ordinal);
+
+    private long? _looked;
+
+    /// <summary>Since when every round has left a replica waiting.</summary>
+    private long? _waitingSince;
 
     public async Task LeaveAsync(CancellationToken cancellationToken)
     {
@@ -46,91 +53,165 @@ internal sealed class EventualDeparture(
         _looked = time.GetTimestamp();
         try
         {
-            var gone = await DeleteAsync(
-                [.. FindLeft(await meta.RefreshAsync(cancellationToken)).Take(MaxAtOnce)],
+            var attempts = await AttemptAllAsync(
+                [.. FindLeft(await meta.RefreshAsync(cancellationToken)).Shuffle().Take(MaxAtOnce)],
                 cancellationToken
             );
 
             // The rows may have changed meanwhile; what is deleted stays so, and the next round finds it.
             var snapshot = await meta.RefreshAsync(cancellationToken);
-            var changes = FindLeft(snapshot)
-                .Where(left => gone.Contains(left.Replica.Id))
-                .Select(left =>
-                    MetaChange.Put(
-                        MetaRows.MoveKey(left.Move.Range),
-                        left.Move with
-                        {
-                            Leaving = [.. left.Move.Leaving!.Where(other => other != left.Replica)],
-                        }
-                    )
-                );
-            if (gone.Count > 0)
-                await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken);
-            _problem = null;
+
+            // One change cannot write a row twice, and a node with two directories may list two replicas in it.
+            var ended = attempts
+                .Where(attempt => Ends(snapshot, attempt))
+                .DistinctBy(attempt => attempt.Left.Move.Range)
+                .ToList();
+            var changes = ended.SelectMany(attempt => RowsOf(snapshot, attempt));
+            if (ended.Count > 0 && await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken))
+            {
+                foreach (var (left, _) in ended.Where(attempt => attempt.Verdict.Step == DepartureStep.Reinstate))
+                    EventualHostLog.Reinstated(logger, left.Move.Range, left.Partition.Range.Keyspace, left.Replica.Id);
+            }
+
+            NoteWaiting(attempts.Find(attempt => attempt.Verdict.Step == DepartureStep.Wait));
         }
         catch (Exception exception) when (exception is GrainDbException or IOException or InvalidOperationException)
         {
-            if (_problem != exception.Message)
+            if (_told.Add(exception.Message))
                 EventualHostLog.NotDeleted(logger, exception.Message);
-            _problem = exception.Message;
         }
     }
 
-    /// <summary>Deletes replicas one after the other, except those whose comparisons wait for other regions.</summary>
-    /// <returns>The replicas that are gone.</returns>
-    private async Task<HashSet<Guid>> DeleteAsync(
-        List<(MoveRow Move, ReplicaDescriptor Replica)> left,
-        CancellationToken cancellationToken
-    )
+    /// <summary>A replica is reinstated only by the rows on which that was decided.</summary>
+    private static bool Ends(MetaSnapshot snapshot, Attempt attempt)
     {
-        List<Task<bool>> deletions = [];
-        foreach (var (move, replica) in left)
+        var (left, verdict) = attempt;
+        var leaving = snapshot.FindMove(left.Move.Range)?.Leaving ?? [];
+        return verdict.Step switch
         {
-            deletions.Add(TryDeleteAsync(move, replica, cancellationToken));
-            if (partitions.Find(move.Range)?.Configuration.Regions is null)
-                await ((Task)deletions[^1]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        var areGone = await Task.WhenAll(deletions);
-        return [.. left.Where((_, index) => areGone[index]).Select(each => each.Replica.Id)];
+            DepartureStep.Wait => false,
+            DepartureStep.Reinstate => leaving.SequenceEqual(left.Move.Leaving!)
+                && snapshot.FindRange(left.Move.Range)?.Generation == left.Partition.Range.Generation,
+            _ => leaving.Contains(left.Replica),
+        };
     }
 
-    private IEnumerable<(MoveRow Move, ReplicaDescriptor Replica)> FindLeft(MetaSnapshot? snapshot) =>
-        (snapshot?.Moves ?? [])
-            .Where(move => partitions.Find(move.Range) is not null)
-            .SelectMany(
-                move => (move.Leaving ?? []).Where(replica => replica.Node == node.Name),
-                (move, replica) => (move, replica)
+    private static IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, Attempt attempt)
+    {
+        var (id, replica) = (attempt.Left.Move.Range, attempt.Left.Replica);
+        var move = snapshot.FindMove(id)!;
+        if (attempt.Verdict.Step == DepartureStep.Reinstate)
+        {
+            var range = snapshot.FindRange(id)!;
+            yield return MetaChange.Put(
+                MetaRows.RangeKey(id),
+                range with
+                {
+                    Generation = range.Generation + 1,
+                    Replicas = WithOwn(range.Replicas),
+                }
             );
+            move = move with { Incoming = move.Incoming is { } incoming ? WithOwn(incoming) : null };
+        }
 
-    private async Task<bool> TryDeleteAsync(
+        yield return MetaChange.Put(
+            MetaRows.MoveKey(id),
+            move with
+            {
+                Leaving = [.. move.Leaving!.Where(other => other != replica)],
+            }
+        );
+
+        ReplicaDescriptor[] WithOwn(ReplicaDescriptor[] replicas) =>
+            [.. replicas.Select(other => other.Node == replica.Node ? replica : other)];
+    }
+
+    private void NoteWaiting(Attempt? waiting)
+    {
+        if (waiting is null)
+        {
+            _waitingSince = null;
+            _told.Clear();
+            return;
+        }
+
+        _waitingSince ??= time.GetTimestamp();
+        if (time.GetElapsedTime(_waitingSince.Value) >= QuietWait && _told.Add(waiting.Verdict.Problem))
+            EventualHostLog.NotDeleted(logger, $"partition {waiting.Left.Move.Range}: {waiting.Verdict.Problem}");
+    }
+
+    /// <summary>Takes replicas one after the other, except those whose comparisons wait for other regions.</summary>
+    private async Task<List<Attempt>> AttemptAllAsync(List<LeftReplica> replicas, CancellationToken cancellationToken)
+    {
+        List<Task<Attempt>> attempts = [];
+        foreach (var left in replicas)
+        {
+            attempts.Add(AttemptAsync(left, cancellationToken));
+            if (left.Partition.Configuration.Regions is null)
+                await ((Task)attempts[^1]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return [.. await Task.WhenAll(attempts)];
+    }
+
+    private IEnumerable<LeftReplica> FindLeft(MetaSnapshot? snapshot)
+    {
+        foreach (var move in snapshot?.Moves ?? [])
+        {
+            foreach (var replica in (move.Leaving ?? []).Where(replica => replica.Node == node.Name))
+            {
+                if (partitions.Find(move.Range) is { } partition)
+                    yield return new(move, partition, replica);
+            }
+        }
+    }
+
+    private async Task<Attempt> AttemptAsync(LeftReplica left, CancellationToken cancellationToken)
+    {
+        var (range, replica) = (left.Move.Range, left.Replica.Id);
+        if (partitions.Find(range) is not { } partition || partition.Configuration.Contains(replica))
+            return new(left, new(DepartureStep.Wait, "the partition's row still names the replica"));
+        if (storage.FindReplica(range)?.Id != replica)
+            return new(left, new(DepartureStep.Delete));
+        var verdict = await DecideAsync(left.Move, partition, replica, cancellationToken);
+        if (verdict.Step == DepartureStep.SetAside)
+        {
+            // First, so that no crash leaves the files aside without a word.
+            var path = storage.AsidePathOf(range, replica);
+            EventualHostLog.SetAside(logger, range, partition.Range.Keyspace, verdict.Refused, path);
+            await host.SetAsideAsync(range, replica);
+        }
+        else if (
+            verdict.Step == DepartureStep.Delete
+            && await host.RemoveReplicaAsync(range, replica, Epoch.Zero) is { } kept
+        )
+        {
+            verdict = new(DepartureStep.Wait, kept.Detail);
+        }
+
+        return new(left, verdict);
+    }
+
+    private async Task<DepartureVerdict> DecideAsync(
         MoveRow move,
-        ReplicaDescriptor replica,
+        EventualPartition partition,
+        Guid replica,
         CancellationToken cancellationToken
     )
     {
-        if (partitions.Find(move.Range) is not { } partition || partition.Configuration.Contains(replica.Id))
-            return false;
-        if (storage.FindReplica(move.Range)?.Id != replica.Id)
-            return true;
-        if (host.FindSlot(move.Range) is not { Life.IsLost: true })
-        {
-            if (await host.FindAsync(move.Range, replica.Id) is not { } open)
-                return false;
-
-            // One that never joined took nothing.
-            if (
-                open.Standing.IsJoined
-                && !(
-                    await new PartitionRepair(open, transport, options, time).RunAsync(
-                        partition.Compared,
-                        cancellationToken
-                    )
-                ).IsComplete
-            )
-                return false;
-        }
-
-        return await host.RemoveReplicaAsync(move.Range, replica.Id, Epoch.Zero) is null;
+        if (host.FindSlot(move.Range) is { Life.IsLost: true })
+            return new(DepartureStep.Delete);
+        if (await host.FindAsync(move.Range, replica) is not { } open)
+            return new(DepartureStep.Wait, "the replica cannot be opened");
+        return await new Departure(open, node.Name, transport, options, time).RunAsync(
+            partition.Configuration,
+            partition.Compared,
+            move.Leaving!.Select(left => left.Node).ToHashSet(StringComparer.Ordinal),
+            cancellationToken
+        );
     }
+
+    private sealed record LeftReplica(MoveRow Move, EventualPartition Partition, ReplicaDescriptor Replica);
+
+    private sealed record Attempt(LeftReplica Left, DepartureVerdict Verdict);
 }

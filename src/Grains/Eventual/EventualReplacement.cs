@@ -14,6 +14,10 @@ namespace GrainDb.Grains.Eventual;
 /// incarnation; (2) the partition's row names it, under the next version of the configuration. It joins, is compared
 /// with all others, and then counts for reads. After a crash between (1) and (2) the next attempt uses the listed
 /// replica. Only the node itself does this, so a row and a manifest that differ always mean that it is not finished.
+/// <para>
+/// An earlier data directory may come back with replicas that were replaced meanwhile. They may have the only copy of a
+/// write, so they first leave as after a move (<see cref="EventualDeparture"/>).
+/// </para>
 /// </summary>
 internal sealed class EventualReplacement(
     NodeOptions node,
@@ -62,12 +66,32 @@ internal sealed class EventualReplacement(
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
         var rows = new List<MetaChange>();
-        foreach (var partition in partitions.Own.Where(IsLost).Take(MaxAtOnce))
-            rows.AddRange(await ReplaceAsync(snapshot, partition));
+        var isKept = partitions
+            .Own.Where(IsLost)
+            .ToLookup(partition => FindOutdated(partition) is not null && !snapshot.MayMove);
+        foreach (var partition in isKept[false].Take(MaxAtOnce))
+            rows.AddRange(
+                FindOutdated(partition) is { } outdated
+                    ? [snapshot.Leave(partition.Range, outdated)]
+                    : await ReplaceAsync(snapshot, partition)
+            );
 
         if (rows.Count > 0 && ReferenceEquals(snapshot, meta.Current))
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken);
+        if (isKept[true].Any())
+            throw new InvalidOperationException(
+                "this data directory has replicas that were replaced while the node ran with another one. "
+                    + "Keep it, and upgrade all nodes; the replicas then hand their writes over"
+            );
     }
+
+    /// <summary>This node's replica of a partition, if it has data and the partition's row names another.</summary>
+    private ReplicaDescriptor? FindOutdated(EventualPartition partition) =>
+        storage.FindReplica(partition.Range.Id) is { IsOpened: true } listed
+        && listed.Id != partition.On(node.Name)!.Id
+        && host.FindSlot(partition.Range.Id) is not { Life.IsLost: true }
+            ? new ReplicaDescriptor(node.Name, listed.Id)
+            : null;
 
     private bool IsLost(EventualPartition partition)
     {

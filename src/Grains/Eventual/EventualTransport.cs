@@ -20,6 +20,7 @@ internal sealed class EventualTransport(
     NodeHints hints,
     IGrainFactory grains,
     LiveNodes live,
+    StorageOptions storage,
     EventualOptions options
 ) : IEventualTransport
 {
@@ -155,7 +156,7 @@ internal sealed class EventualTransport(
         _lanes.GetOrAdd((partition, to), _ => new MergeLane(
             request => MergeNowAsync(partition, to, request),
             EventualHost.OnThreadPool,
-            _rooms.GetOrAdd(to, _ => new MergeRoom(options.MaxWaitingBytes)),
+            _rooms.GetOrAdd(to, _ => new MergeRoom(Math.Min(options.MaxWaitingBytes, storage.TransitBytes))),
             options.MaxBatchBytes
         ));
 

@@ -68,8 +68,8 @@ internal sealed class HintDelivery(
             return;
         }
 
-        if (IsTime(ref _aged, AgeingInterval))
-            await store.AgeAsync();
+        if (IsTime(ref _aged, AgeingInterval) && await store.AgeAsync() is > 0 and var expired)
+            EventualHostLog.HintsExpired(logger, expired);
         if (store.ShouldCheckpoint())
             store.Checkpoint(stopping);
         if (meta.Current is null)

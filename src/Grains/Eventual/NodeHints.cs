@@ -105,7 +105,11 @@ internal sealed class NodeHints(
 
     private HintStore Open(string directory, Guid incarnation) =>
         HintStore.Open(
-            new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit),
+            new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit)
+            {
+                Memory = storage.Memory,
+                MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
+            },
             storage.Files,
             storage.Clock,
             EventualHost.OnThreadPool

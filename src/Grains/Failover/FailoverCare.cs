@@ -12,7 +12,8 @@ namespace GrainDb.Grains.Failover;
 /// <summary>
 /// Does this node's part of forced failovers, for each replica of a replaced range: (1) it stops the replica; (2) it
 /// fills the successor, if the replica is its source; (3) it lists the lost writes; (4) it deletes the replica when the
-/// successor has its replicas. Every step can be repeated, so after a crash the node begins again at the first.
+/// successor has its replicas, and needs it no more as an earlier copy. Every step can be repeated, so after a crash
+/// the node begins again at the first.
 /// </summary>
 internal sealed class FailoverCare(
     NodeOptions node,
@@ -53,10 +54,11 @@ internal sealed class FailoverCare(
                     .ToList();
                 await Task.WhenAll(held.Select(succession => StopAsync(succession.Range.Id)));
                 DropDecisions(snapshot);
-                if (filling.IsCompleted && held.FindAll(replicas.MustFill) is [_, ..] sources)
+                var sources = held.Count == 0 ? [] : snapshot.Successions.Where(replicas.MustFill).ToList();
+                if (filling.IsCompleted && sources.Count > 0)
                     filling = FillAsync(snapshot, sources, stopping);
                 if (listing.IsCompleted)
-                    listing = ListAsync(snapshot, held, stopping);
+                    listing = ListAsync(snapshot, held, [.. sources.Select(source => source.Holder)], stopping);
             }
         }
         finally
@@ -96,13 +98,18 @@ internal sealed class FailoverCare(
                 )
         );
 
-    private async Task ListAsync(MetaSnapshot snapshot, List<SuccessionRow> held, CancellationToken stopping)
+    private async Task ListAsync(
+        MetaSnapshot snapshot,
+        List<SuccessionRow> held,
+        HashSet<RangeId> stillSources,
+        CancellationToken stopping
+    )
     {
-        foreach (var succession in held.Where(succession => !replicas.MustFill(succession)))
+        foreach (var succession in held.Where(succession => !stillSources.Contains(succession.Range.Id)))
         {
             if (!replicas.IsListed(succession))
                 await TryAsync(succession.Failover, () => replicas.ListAsync(snapshot, succession, stopping), stopping);
-            if (replicas.IsListed(succession) && !ReplacedReplicas.MustKeep(snapshot, succession.Range.Id))
+            if (replicas.IsListed(succession) && !replicas.MustKeepHere(snapshot, succession.Range.Id))
                 await TryAsync(succession.Failover, () => replicas.DeleteAsync(succession.Range.Id), stopping);
         }
 

@@ -3,6 +3,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
@@ -11,13 +12,19 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Grains.Failover;
 
 /// <summary>Tells the node that prepares a forced failover what this node's replicas have.</summary>
-internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalRanges local, MetaCache meta)
+internal sealed class FailoverSurveys(
+    NodeOptions node,
+    NodeStorage storage,
+    ReplicaHost host,
+    LocalRanges local,
+    MetaCache meta
+)
 {
     /// <summary>Lost writes that a preview names.</summary>
     public const int MaxNamed = 100;
 
     /// <summary>The most parts of transactions in one answer.</summary>
-    private const int MaxParts = 200_000;
+    public const int MaxParts = 200_000;
 
     /// <summary>By then the switch is in this node's view, or it has failed.</summary>
     private static readonly TimeSpan FreezeFor = TimeSpan.FromSeconds(15);
@@ -25,6 +32,9 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
     public async Task<ReaderSnapshots[]> SurveyReadersAsync(ReaderSurvey survey)
     {
         var found = new List<ReaderSnapshots>();
+        var parts = (survey.Parts ?? [])
+            .SelectMany(part => part.EarlierCopies ?? [], (part, copy) => (copy.Replica.Id, Part: part))
+            .ToLookup(pair => pair.Id, pair => pair.Part);
         foreach (var range in survey.Ranges)
         {
             if (survey.Freezes)
@@ -32,8 +42,17 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
             var isImported =
                 meta.Find(range) is { } known
                 && meta.Current?.FindKeyspace(known.Keyspace) is { Keyspace.RestoredTo.IsZero: false };
-            if (await LoadAsync(range) is { } reader && RangeCut.Survey(reader, node.Name, isImported) is { } snapshots)
-                found.Add(snapshots);
+            if (
+                await LoadAsync(range) is not { } reader
+                || RangeCut.Survey(reader, node.Name, isImported) is not { } own
+            )
+                continue;
+            found.Add(own);
+            found.AddRange(
+                parts[reader.Id]
+                    .Select(part => RangeCut.SurveyPart(reader, node.Name, isImported, part))
+                    .OfType<ReaderSnapshots>()
+            );
         }
 
         return [.. found];
@@ -50,15 +69,20 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
             new List<LostKey>(),
             new HashSet<TransactionPart>()
         );
+        var bytes = 0L;
         foreach (var (index, range) in survey.Readers.Index())
         {
-            if (await LoadAsync(range.Id) is not { } reader || snapshot.FindKeyspace(range.Keyspace) is not { } map)
+            if (
+                await LoadAsync(survey.Holders?[index] ?? range.Id) is not { } reader
+                || snapshot.FindKeyspace(range.Keyspace) is not { } map
+            )
                 throw new GrainDbException(
                     Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"node {node.Name} has just lost its reader of range {range.Id}; try again"
                     )
                 );
+            bytes += reader.Replica.MeasureCopy(range.Start, range.End);
             foreach (
                 var (write, prepared) in LaterWrites.Find(
                     reader.Replica,
@@ -86,7 +110,10 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
                     snapshot.FindRange(other)?.Keyspace ?? leader.Descriptor.Keyspace
                 )
             );
-        return new KnownLoss(counts, [.. first], [.. parts.Union(kept).Take(MaxParts)]);
+        return new KnownLoss(counts, [.. first], [.. parts.Union(kept).Take(MaxParts)])
+        {
+            NoRoom = bytes == 0 ? null : storage.Room.CheckRoom(bytes),
+        };
     }
 
     /// <summary>
@@ -99,7 +126,16 @@ internal sealed class FailoverSurveys(NodeOptions node, ReplicaHost host, LocalR
         try
         {
             await Task.Run(replica.Load);
-            return replica;
+
+            // The failover would cut at what it has applied, and lose writes that its log has.
+            return replica.IsPaused
+                ? throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"node {node.Name} has no memory to apply the log of range {range}; restart it with more"
+                    )
+                )
+                : replica;
         }
         catch (Exception exception)
             when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)

@@ -70,6 +70,9 @@ internal sealed class ForcedFailover(
                         choice.Newest,
                         choice.Known.Add(DecisionLead)
                     )
+                    {
+                        Holders = [.. sources.Where(source => source.Reader.Node == name).Select(plan.HolderOf)],
+                    }
                 )
             )
             .ToList();
@@ -93,10 +96,24 @@ internal sealed class ForcedFailover(
                 .. WarnOfOldHome(plan, request),
                 "A write with regions=2 is on a reader's disk, but is lost too if it lies after the timestamp.",
                 .. plan.FindWarnings(sources),
+                .. surveys
+                    .Zip(losses)
+                    .Where(answered => answered.Second.NoRoom is not null)
+                    .Select(answered =>
+                        $"Successors on node {answered.First.Node} will not serve until it has room: "
+                        + $"{answered.Second.NoRoom}."
+                    ),
                 .. torn.Count > MaxTorn ? [$"{torn.Count} transactions would be torn."] : Array.Empty<string>(),
+                .. WarnOfCutAnswers(losses),
             ]
         );
     }
+
+    /// <summary>A node does not say that it has left parts of transactions out. A full answer counts as cut.</summary>
+    internal static IEnumerable<string> WarnOfCutAnswers(IEnumerable<KnownLoss> losses) =>
+        losses.Any(loss => loss.Parts.Length >= FailoverSurveys.MaxParts)
+            ? ["Too many transactions lie after the timestamp to compare all. The list of torn ones may be wrong."]
+            : [];
 
     public async Task<OperationView> SwitchAsync(
         FailoverRequest request,
@@ -273,17 +290,25 @@ internal sealed class ForcedFailover(
     private async Task<CutChoice> SurveyAsync(ForcedPlan plan, bool freezes, CancellationToken cancellationToken)
     {
         var readers = plan.Readers.Where(found => live.Find(found.Reader.Node) is not null).ToHashSet();
+        var parts = plan.PartReaders.ToLookup(found => found.Reader.Node, StringComparer.Ordinal);
         var answers = await Task.WhenAll(
             readers
                 .GroupBy(found => found.Reader.Node, found => found.Range, StringComparer.Ordinal)
                 .Select(ranges =>
                     AskAsync(
                         ranges.Key,
-                        node => node.SurveyReadersAsync(new ReaderSurvey([.. ranges], freezes)),
+                        node =>
+                            node.SurveyReadersAsync(
+                                new ReaderSurvey([.. ranges], freezes)
+                                {
+                                    Parts = [.. parts[ranges.Key].Select(found => found.Part)],
+                                }
+                            ),
                         cancellationToken
                     )
                 )
         );
+        readers.UnionWith(parts.SelectMany(node => node, (_, found) => (found.Part.Id, found.Reader)));
         return new CutChoice([
             .. answers.SelectMany(answer => answer).Where(found => readers.Contains((found.Range, found.Reader))),
         ]);

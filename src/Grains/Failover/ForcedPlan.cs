@@ -56,21 +56,37 @@ internal sealed class ForcedPlan
     /// <summary>The ranges that the operator wants to fail over.</summary>
     public IReadOnlyList<RangeDescriptor> Ranges { get; }
 
-    /// <summary>
-    /// Readers from which successors may begin. A range in a split has none: only its own replicas can fill those of
-    /// its other part.
-    /// </summary>
+    /// <summary>Readers from which the successors of their own ranges may begin.</summary>
     public IEnumerable<(RangeId Range, ReplicaDescriptor Reader)> Readers =>
         Ranges
-            .Where(range =>
-                !_leftOut.Contains(range.Id.Value)
-                && _snapshot.FindSplit(range.Id) is null
-                && _snapshot.FindSplitInto(range.Id) is null
-            )
+            .Where(IsTaken)
             .SelectMany(
                 range => (range.Readers ?? []).Where(reader => !IsInOldHome(reader.Node)),
                 (range, reader) => (range.Id, reader)
             );
+
+    /// <summary>
+    /// Those of <see cref="Readers"/> that are earlier copies of a range that was split off, so that its successor may
+    /// begin from them too.
+    /// </summary>
+    public IEnumerable<(RangeDescriptor Part, ReplicaDescriptor Reader)> PartReaders
+    {
+        get
+        {
+            var readers = Readers.ToHashSet();
+            return Ranges
+                .Where(IsTaken)
+                .SelectMany(
+                    range => (range.EarlierCopies ?? []).Where(copy => readers.Contains((copy.Range, copy.Replica))),
+                    (range, copy) => (range, copy.Replica)
+                );
+        }
+    }
+
+    /// <summary>The range that has a source as its replica.</summary>
+    public RangeId HolderOf(ReaderSnapshots source) =>
+        _snapshot.FindRange(source.Range)!.EarlierCopies?.FirstOrDefault(copy => copy.Replica == source.Reader)?.Range
+        ?? source.Range;
 
     /// <summary>Whether the region still has nodes. No other region can tell whether they run.</summary>
     public bool MayStillServe => _snapshot.Members.Any(member => member.Region == _request.Region);
@@ -85,10 +101,19 @@ internal sealed class ForcedPlan
 
     /// <summary>
     /// The ranges without a source that the operator has not agreed to leave out. One that is not meant to have a
-    /// reader needs no agreement.
+    /// reader needs no agreement, unless it is being split off one that is failed over.
     /// </summary>
     public IReadOnlyList<RangeDescriptor> FindMissed(IEnumerable<ReaderSnapshots> sources) =>
-        [.. FindLeft(sources).Where(range => !_leftOut.Contains(range.Id.Value) && ShouldHaveReader(range))];
+        [
+            .. FindLeft(sources)
+                .Where(range =>
+                    !_leftOut.Contains(range.Id.Value)
+                    && (
+                        ShouldHaveReader(range)
+                        || sources.Any(source => source.Range == _snapshot.FindSplitInto(range.Id)?.Range)
+                    )
+                ),
+        ];
 
     /// <summary>
     /// Returns a keyspace for which the timestamp belongs to the time before its last failover; null if there is none.
@@ -122,7 +147,7 @@ internal sealed class ForcedPlan
     {
         if (FindLeft(sources) is [_, ..] left)
         {
-            yield return "Ranges that are being split, are in leaveOut, "
+            yield return "Ranges that are in leaveOut, are being split with one of those, "
                 + "or have no reader that can serve the timestamp, are not failed over. "
                 + $"They are unavailable until {_request.Region} is back: {left.Count} of {Name(left)}.";
         }
@@ -187,6 +212,15 @@ internal sealed class ForcedPlan
                 MetaChange.Put(Rehome(_snapshot.FindKeyspace(name)!.Keyspace, switchedAt), KeyspaceState.Active)
             ),
         ];
+
+        // A split that has not given both ranges their rows is forgotten: no client has used its new range.
+        rows.AddRange(
+            replaced
+                .Select(range => _snapshot.FindSplit(range.Id) ?? _snapshot.FindSplitInto(range.Id))
+                .OfType<SplitRow>()
+                .Select(split => MetaChange.Delete(MetaRows.SplitKey(split.Range)))
+                .DistinctBy(row => row.Key, StringComparer.Ordinal)
+        );
         var next = _snapshot.Catalog.NextRangeId;
         foreach (var (source, range) in sources.Zip(replaced))
         {
@@ -198,12 +232,19 @@ internal sealed class ForcedPlan
                 range.End,
                 Generation: 1,
                 [first]
-            );
+            )
+            {
+                EarlierCopies = FindEarlierCopies(range),
+            };
+            var holder = HolderOf(source);
             rows.Add(MetaChange.Delete(MetaRows.RangeKey(range.Id)));
             rows.Add(
                 MetaChange.Put(
                     MetaRows.SuccessionKey(range.Id),
                     new SuccessionRow(range, operation.Id, successor.Id, source.Reader, source.Applied, first.Id)
+                    {
+                        SplitOff = holder == range.Id ? null : holder,
+                    }
                 )
             );
             rows.Add(MetaChange.Put(MetaRows.RangeKey(successor.Id), successor));
@@ -257,6 +298,31 @@ internal sealed class ForcedPlan
                 "a node runs an earlier version, which does not know failovers; upgrade it first"
             );
     }
+
+    /// <summary>
+    /// A range that is being split goes only together with its upper part, whose replicas it may still have to fill.
+    /// </summary>
+    private bool IsTaken(RangeDescriptor range) =>
+        !_leftOut.Contains(range.Id.Value)
+        && (_snapshot.FindSplit(range.Id) ?? _snapshot.FindSplitInto(range.Id)) switch
+        {
+            null => true,
+            _ when !_snapshot.AllNodesKnow(NodeRow.GuardsCopies) => false,
+            { IsDivided: true, New.Id: var upper } => !_leftOut.Contains(upper.Value)
+                && Ranges.Any(other => other.Id == upper),
+            _ => true,
+        };
+
+    /// <summary>What the other regions have of a range stays until its successor has copies there.</summary>
+    private EarlierCopy[]? FindEarlierCopies(RangeDescriptor range) =>
+        _snapshot.AllNodesKnow(NodeRow.GuardsCopies)
+            ?
+            [
+                .. (range.EarlierCopies ?? [])
+                    .Concat(range.AllReplicas.Select(replica => new EarlierCopy(range.Id, replica)))
+                    .Where(copy => !IsInOldHome(copy.Replica.Node)),
+            ]
+            : null;
 
     private bool ShouldHaveReader(RangeDescriptor range) =>
         (range.Readers ?? []).Any(reader => !IsInOldHome(reader.Node))

@@ -132,7 +132,7 @@ internal sealed class LostWriteStore(
         );
         var (found, hasMore) = await ScanAsync(query, limit, budget, cancellationToken);
         return new(
-            [.. await Task.WhenAll(found.Select(rows => DecideAsync(Decode(rows), budget, cancellationToken)))],
+            await DecideAsync(found.ConvertAll(Decode), budget, cancellationToken),
             hasMore ? found[^1][0].Key[prefix.Length..^1].ToArray() : null,
             [.. missing.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)]
         );
@@ -201,22 +201,41 @@ internal sealed class LostWriteStore(
         };
     }
 
-    /// <summary>Turns an intent into a version if its anchor has stored the commit.</summary>
-    private async Task<LostWrite> DecideAsync(LostWrite write, TimeBudget budget, CancellationToken cancellationToken)
+    /// <summary>Turns intents into versions if their anchors have stored the commits.</summary>
+    private async Task<LostWrite[]> DecideAsync(
+        List<LostWrite> writes,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
-        if (!write.IsUndecided)
-            return write;
-        var key = KeyOf(write.Transaction);
+        var undecided = writes.Where(write => write.IsUndecided).Select(write => write.Transaction).Distinct().ToList();
+        var found = await Task.WhenAll(undecided.Select(each => FindCommitAsync(each, budget, cancellationToken)));
+        var commits = undecided.Zip(found).ToDictionary();
+        return
+        [
+            .. writes.Select(write =>
+                write.IsUndecided && commits[write.Transaction] is { } commit
+                    ? write with
+                    {
+                        Version = commit,
+                        IsUndecided = false,
+                    }
+                    : write
+            ),
+        ];
+    }
+
+    private async Task<Timestamp?> FindCommitAsync(
+        TransactionId transaction,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var key = KeyOf(transaction);
         var commit = await keys.ReadAsync(SystemKeyspaces.Lost, key, default, default, budget.Left, cancellationToken);
         if (commit.Failure is { } failure)
             throw new GrainDbException(failure);
-        if (!commit.Found)
-            return write;
-        return write with
-        {
-            Version = new(BinaryPrimitives.ReadUInt64BigEndian(commit.Value.Span)),
-            IsUndecided = false,
-        };
+        return commit.Found ? new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(commit.Value.Span)) : null;
     }
 
     /// <summary>Returns the rows of each write, and whether more writes follow.</summary>

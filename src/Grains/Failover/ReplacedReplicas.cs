@@ -20,6 +20,7 @@ namespace GrainDb.Grains.Failover;
 internal sealed class ReplacedReplicas(
     NodeOptions node,
     NodeStorage storage,
+    IncomingCopies copies,
     ReplicaHost host,
     LeaderRoutes routes,
     LostWriteStore lost,
@@ -38,12 +39,36 @@ internal sealed class ReplacedReplicas(
         && snapshot.FindActive(heir.Keyspace) is not null
         && snapshot.FindMove(heir.Id) is { IsReached: false };
 
+    /// <summary>The same, or this node's replica is the only copy that its region has of a successor's keys.</summary>
+    public bool MustKeepHere(MetaSnapshot snapshot, RangeId range) =>
+        MustKeep(snapshot, range) || (storage.FindReplica(range) is { } here && snapshot.FindDependents(here.Id).Any());
+
+    /// <summary>
+    /// The ranges whose lost writes a replaced replica may have: its own, and those that were split off it and failed
+    /// over with it. No replica of these may have been filled yet.
+    /// </summary>
+    public static IEnumerable<RangeDescriptor> FindListed(
+        MetaSnapshot snapshot,
+        SuccessionRow succession,
+        Guid replica,
+        bool hasUnfinishedSplit
+    ) =>
+        snapshot
+            .Successions.Where(other => other.Failover == succession.Failover)
+            .Select(other => other.Range)
+            .Where(range =>
+                range.Id == succession.Range.Id
+                || (hasUnfinishedSplit && range.Keyspace == succession.Range.Keyspace)
+                || Array.Exists(range.EarlierCopies ?? [], copy => copy.Replica.Id == replica)
+            );
+
     /// <summary>Whether this node has stored the lost writes of its replica since it started.</summary>
     public bool IsListed(SuccessionRow succession) => _listed.ContainsKey(succession.Range.Id);
 
     /// <summary>Whether the successor may still need this node's replica.</summary>
     public bool MustFill(SuccessionRow succession) =>
-        storage.FindReplica(succession.Range.Id)?.Id == succession.Source.Id
+        succession.Source.Node == node.Name
+        && storage.FindReplica(succession.Holder)?.Id == succession.Source.Id
         && !_filled.ContainsKey(succession.Range.Id);
 
     public async Task FillSuccessorAsync(
@@ -66,14 +91,14 @@ internal sealed class ReplacedReplicas(
             {
                 var failover = snapshot.FindFailover(succession.Failover);
                 var cut = new RangeCut(succession.Range, succession.Applied, failover.UpTo, failover.SwitchedAt);
-                if (
-                    !cut.TryFill(
-                        successor,
-                        await OpenAsync(succession.Range.Id, succession.Source.Id),
-                        cancellationToken
-                    )
-                )
+                var source = await OpenAsync(succession.Holder, succession.Source.Id);
+                source.Load();
+                var bytes = source.Replica.MeasureCopy(succession.Range.Start, succession.Range.End);
+                if (copies.Reserve(new RoomRequest(succession.Successor, bytes, succession.Successor)) is { } noRoom)
+                    throw new GrainDbException(noRoom);
+                if (!cut.TryFill(successor, source, cancellationToken))
                     return;
+                copies.Finish(succession.Successor);
                 FailoverLog.Filled(logger, succession.Successor, succession.Range.Id, failover.UpTo);
             }
 
@@ -106,7 +131,8 @@ internal sealed class ReplacedReplicas(
             var listed = await lost.AddAsync(
                 failover,
                 keyspace,
-                LaterWrites.Find(replica.Replica, range, keyspace.Partitioning, failover.UpTo),
+                FindListed(snapshot, succession, entry.Id, replica.Replica.UnfinishedSplit is not null)
+                    .SelectMany(part => LaterWrites.Find(replica.Replica, part, keyspace.Partitioning, failover.UpTo)),
                 cancellationToken
             );
             if (listed > 0)

@@ -21,7 +21,8 @@ namespace GrainDb.Grains.Keyspaces;
 /// every node ends its leaders and never lets these ranges lead again, so that nothing can be acknowledged by a range
 /// that is about to go, whoever still routes to it; (4) a third write removes the rows, and the nodes then remove
 /// replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on.
-/// The stamp of a request that may be repeated is stored with the first write.
+/// The stamp of a request that may be repeated is stored with the first write. A deletion cannot be taken back, and (2)
+/// needs a majority of every range, so it does not begin without them.
 /// </summary>
 internal sealed class KeyspaceCatalog(
     NodeOptions node,
@@ -29,6 +30,7 @@ internal sealed class KeyspaceCatalog(
     KeyspaceReplicas replicas,
     LiveNodes live,
     RangeCalls calls,
+    MajorityCheck majorities,
     HybridLogicalClock clock,
     TimeProvider time
 ) : IKeyspaceCatalog
@@ -163,7 +165,7 @@ internal sealed class KeyspaceCatalog(
                 }
 
                 if (existing.IsGoing)
-                    throw Failed(ErrorCode.Unavailable, $"keyspace '{keyspace.Name}' is being deleted");
+                    throw await BeingDeletedAsync(snapshot, existing, cancellationToken);
                 if (!KeyspaceRules.SameConfiguration(existing.Keyspace, keyspace))
                     throw Failed(
                         ErrorCode.KeyspaceExists,
@@ -294,6 +296,19 @@ internal sealed class KeyspaceCatalog(
                     ? going
                     : Existing(snapshot, name);
                 asked = existing;
+                if (existing.State != KeyspaceState.Closed)
+                {
+                    if (existing.IsGoing)
+                        deleted = existing;
+                    await majorities.RequireAsync(
+                        view => view.FindKeyspace(name) is { State: not KeyspaceState.Closed } map ? map.Ranges : [],
+                        existing.IsGoing
+                            ? "the nodes finish that when every range has a majority"
+                            : $"keyspace '{name}' is not deleted, because every range needs a majority for that",
+                        cancellationToken
+                    );
+                }
+
                 if (!existing.IsGoing)
                 {
                     var change = await meta.TryChangeAsync(
@@ -333,6 +348,22 @@ internal sealed class KeyspaceCatalog(
                 await PauseAsync(exception, budget, $"keyspace '{name}' is being deleted", cancellationToken);
             }
         }
+    }
+
+    private async Task<GrainDbException> BeingDeletedAsync(
+        MetaSnapshot snapshot,
+        KeyspaceMap going,
+        CancellationToken cancellationToken
+    )
+    {
+        var detail = $"keyspace '{going.Keyspace.Name}' is being deleted";
+        return Failed(
+            ErrorCode.Unavailable,
+            going.State == KeyspaceState.Deleting
+            && await majorities.FindLossAsync(snapshot, going.Ranges, cancellationToken) is var (_, loss)
+                ? $"{detail}, which waits for a majority: {loss}"
+                : detail
+        );
     }
 
     /// <summary>Whether a restore has the name, and the caller is not this restore.</summary>

@@ -86,7 +86,7 @@ internal sealed class DueSplits(
                 && leader.Heat is { Share: < MostOfOneKey } heat
             )
                 await SplitAsync(leader, heat.Middle.ToArray(), "busy", stopping);
-            if (!leader.IsStopped && leader.Replica.GetFigures().PayloadBytes > node.MaxRangeBytes)
+            if (!leader.IsStopped && leader.Replica.GetFigures().BytesForSplit > node.MaxRangeBytes)
                 await SplitAsync(leader, key: null, "large", stopping);
         }
 

@@ -1,5 +1,7 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Changes;
 using GrainDb.Grains.Clocks;
@@ -50,7 +52,7 @@ internal sealed class NodeInstruments(
             "graindb.mvcc.allocated",
             () => host.Open.Sum(slot => slot.Replica?.GetFigures().AllocatedBytes ?? 0),
             "By",
-            "Memory of the version chains."
+            "Memory of the version chains and idempotency records."
         );
         meter.CreateObservableGauge(
             "graindb.gc.threshold.age",
@@ -69,6 +71,21 @@ internal sealed class NodeInstruments(
             () => host.Open.Sum(slot => slot.Leader?.Decisions.Unsettled ?? 0),
             "{transaction}",
             "Commits decided by ranges led here that other ranges have not all confirmed."
+        );
+        meter.CreateObservableGauge(
+            "graindb.idempotency.size",
+            () => FullestIdempotency().Bytes,
+            "By",
+            "Memory of the idempotency records of the replica in memory that has most."
+        );
+        meter.CreateObservableGauge(
+            "graindb.idempotency.age",
+            () =>
+                FullestIdempotency().Oldest is { IsZero: false } oldest
+                    ? (clock.Last.ToTime() - oldest.ToTime()).TotalSeconds
+                    : 0,
+            "s",
+            "Age of the oldest idempotency record of that replica."
         );
         meter.CreateObservableGauge(
             "graindb.watch.streams",
@@ -114,6 +131,19 @@ internal sealed class NodeInstruments(
                 new KeyValuePair<string, object?>("range", slot.Range.Value)
             ))
             .DefaultIfEmpty(new Measurement<double>(0)); // without it, the metric would appear with the first hot key
+
+    private IdempotencyFigures FullestIdempotency() =>
+        replicas
+            .Open.Select(slot =>
+                slot.Logged switch
+                {
+                    RangeReplica strong => strong.GetFigures().Idempotency,
+                    EventualReplica eventual => eventual.GetFigures().Idempotency,
+                    _ => default,
+                }
+            )
+            .DefaultIfEmpty()
+            .MaxBy(figures => figures.Bytes);
 
     private long LargestLag() =>
         host

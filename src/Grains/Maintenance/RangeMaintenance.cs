@@ -1,3 +1,5 @@
+using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Life;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -9,23 +11,22 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Collects garbage, and unloads replicas that are idle. Above the memory budget it unloads the longest idle replicas
+/// Collects garbage, and unloads replicas that are idle. When memory is short it unloads the longest idle replicas
 /// early. It does one thing at a time, so that it never uses more than one core.
 /// </summary>
 internal sealed class RangeMaintenance(
     ReplicaHost host,
     NodeReplicas replicas,
+    NodeStorage storage,
     WideRanges wide,
     MetaCache meta,
     GarbageCollection garbage,
+    IdleGarbage idleGarbage,
     StorageOptions options,
     TimeProvider time,
     ILogger<RangeMaintenance> logger
 ) : BackgroundLoop
 {
-    /// <summary>Above the memory budget a replica is unloaded only after it has been idle for this long.</summary>
-    private static readonly TimeSpan LeastIdle = TimeSpan.FromSeconds(1);
-
     protected override ILogger Logger => logger;
 
     protected override async Task RunAsync(CancellationToken stopping)
@@ -36,7 +37,10 @@ internal sealed class RangeMaintenance(
             try
             {
                 await CollectGarbageAsync(stopping);
+                foreach (var eventual in replicas.Open.Select(slot => slot.Logged).OfType<EventualReplica>())
+                    eventual.ExpireRequests();
                 await UnloadAsync(stopping);
+                idleGarbage.WakeOne();
             }
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
@@ -56,7 +60,7 @@ internal sealed class RangeMaintenance(
             {
                 if (
                     slot.Leader is { IsStopped: false } leader
-                    && garbage.IsDue(leader, options.ShortestCollectionInterval)
+                    && (garbage.IsDue(leader, options.ShortestCollectionInterval) || idleGarbage.IsDue(leader))
                 )
                     await garbage.CollectAsync(leader).WaitAsync(stopping);
                 else if (slot.Replica is { } replica)
@@ -76,17 +80,22 @@ internal sealed class RangeMaintenance(
             .Open.Select(slot => (slot.Range, Idle: slot.IdleFor, Bytes: slot.Logged?.AllocatedBytes ?? 0))
             .OrderByDescending(entry => entry.Idle)
             .ToList();
-        var inMemory = open.Sum(entry => entry.Bytes);
+        var early = new EarlyUnloading(storage.Memory, open.Select(entry => (entry.Idle, entry.Bytes)));
         foreach (var (range, idle, bytes) in open)
         {
-            if (idle < options.UnloadIdleAfter && (inMemory <= options.MemoryBudgetBytes || idle < LeastIdle))
-                return;
-            if (wide.StaysLoaded(range) || HasSagas(range))
+            var isEarly = early.IsDue(idle, bytes) && (early.IsLoadWaiting || !idleGarbage.WaitsToCollect(range));
+            var isDue = idle >= options.UnloadIdleAfter || (isEarly && IsWorthUnloading(range, bytes));
+            if (!isDue || wide.StaysLoaded(range) || HasSagas(range))
                 continue;
-            inMemory -= bytes;
+            early.NoteUnloaded(idle, bytes);
+            idleGarbage.NoteUnloading(range);
             await replicas.HostOf(range).UnloadAsync(range, stopping);
         }
     }
+
+    /// <summary>A range that is being loaded has had no request yet, but one waits for it.</summary>
+    private bool IsWorthUnloading(RangeId range, long bytes) =>
+        bytes > 0 && range != RangeId.Meta && host.ColdStartFor(range) == TimeSpan.Zero;
 
     /// <summary>
     /// Such a range needs a leader at all times, who wakes its sagas. It would be loaded again at once.

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
@@ -14,8 +15,13 @@ namespace GrainDb.Grains.Maintenance;
 /// (3) the leader sends its log to the readers of the row; (4) <see cref="VoterChanges"/> deletes the leaving ones. A
 /// crash after (1) leaves an empty replica, which the next leader uses or replaces.
 /// </summary>
-internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges voters, ILogger<ReaderChanges> logger)
-    : IDisposable
+internal sealed class ReaderChanges(
+    MetaCache meta,
+    LiveNodes live,
+    VoterChanges voters,
+    CopyRoom room,
+    ILogger<ReaderChanges> logger
+) : IDisposable
 {
     /// <summary>With an older view the meta range is probably out of reach, and no row could be written.</summary>
     private static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(3);
@@ -54,9 +60,10 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
             || snapshot.FindActive(range.Keyspace) is null
         )
             return null;
-        if (range.Readers is null && snapshot.RuleOf(range) is not { Readers.Count: > 0 })
+        if (range is { Readers: null, EarlierCopies: null } && snapshot.RuleOf(range) is not { Readers.Count: > 0 })
             return null;
         var step = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf).Next();
+        step = step with { Add = Array.FindAll(step.Add, name => !room.HasRefused(name, range.Id)) };
         if (step.Add.Length > 0 && ForeignKeys.WouldBeCopied(snapshot, leader.Replica))
             return null;
         var isSettled =
@@ -79,10 +86,7 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
             var snapshot = await meta.RefreshAsync(stopping);
             if (Plan(snapshot, leader) is not { } step)
                 return;
-            var range = snapshot.FindRange(leader.Range)!;
-            var created = await Task.WhenAll(
-                step.Add.Select(name => TryCreateAsync(leader, name, range.ReaderOn(name)?.Id))
-            );
+            var created = await Task.WhenAll(step.Add.Select(name => TryCreateAsync(leader, snapshot, name)));
             _waiting[leader.Range] = new Change(leader, [.. created.OfType<ReplicaDescriptor>()]);
             await _writing.WaitAsync(stopping);
             try
@@ -102,11 +106,15 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
     }
 
     /// <summary>A node that fails must not keep the other regions from getting their readers.</summary>
-    private async Task<ReplicaDescriptor?> TryCreateAsync(RangeLeader leader, string name, Guid? lost)
+    private async Task<ReplicaDescriptor?> TryCreateAsync(RangeLeader leader, MetaSnapshot snapshot, string name)
     {
+        var range = snapshot.FindRange(leader.Range)!;
+        var isSplitOff = (range.EarlierCopies ?? []).Any(copy =>
+            copy.Replica.Node == name && snapshot.FindSuccession(copy.Range) is null
+        );
         try
         {
-            return await voters.PrepareAsync(leader, name, lost);
+            return await voters.PrepareAsync(leader, name, range.ReaderOn(name)?.Id, isSplitOff);
         }
         catch (Exception exception)
         {
@@ -156,9 +164,9 @@ internal sealed class ReaderChanges(MetaCache meta, LiveNodes live, VoterChanges
         [
             .. change.Created.Where(reader => step.Add.Contains(reader.Node, StringComparer.Ordinal)).Except(leaving),
         ];
-        return added.Length + step.Remove.Length == 0
+        return added.Length + step.Remove.Length + step.Release.Length == 0
             ? []
-            : ReaderPlacement.Record(snapshot, snapshot.FindRange(change.Leader.Range)!, added, step.Remove);
+            : ReaderPlacement.Record(snapshot, snapshot.FindRange(change.Leader.Range)!, added, step);
     }
 }
 

@@ -133,7 +133,7 @@ internal sealed class ReplicaCare(
 
     /// <summary>
     /// The voters campaign in turn, in the range's order, so that they do not compete. The first one waits only for the
-    /// end of the lease.
+    /// end of the lease. One that lacks memory comes after all others.
     /// </summary>
     private bool IsMyTurn(RangeId range, ReplicaAcceptor acceptor)
     {
@@ -146,7 +146,8 @@ internal sealed class ReplicaCare(
             .OrderByDescending(live.CanLead)
             .ToList()
             .IndexOf(node.Name);
-        return turn >= 0 && over > Margin + (TurnLength * turn);
+        return turn >= 0
+            && over > Margin + (TurnLength * (acceptor.IsPaused ? turn + descriptor.Replicas.Length : turn));
     }
 
     private void RepairOrHandOver(RangeId range, RangeLeader leader, CancellationToken stopping)
@@ -266,7 +267,10 @@ internal sealed class ReplicaCare(
             || WaitsUntilSettled(first)
         )
             return null;
-        return leader.IsCaughtUp(replicas.First(replica => replica.Node == first).Id) ? first : null;
+        var preferred = replicas.First(replica => replica.Node == first).Id;
+
+        // A full node would refuse the writes that this one takes.
+        return leader.IsCaughtUp(preferred) && !leader.IsMemoryFull(preferred) ? first : null;
     }
 
     /// <summary>A node that must not lead, such as one whose clock is wrong, does not wait.</summary>

@@ -1,9 +1,11 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Topology;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Nodes;
@@ -24,6 +26,7 @@ internal sealed class VoterChanges(
     NodeOptions node,
     MetaCache meta,
     LiveNodes live,
+    CopyRoom room,
     LeaderHandover handover,
     IGrainFactory grains,
     TimeProvider time,
@@ -63,6 +66,7 @@ internal sealed class VoterChanges(
         if (
             leader.LostVoters is [var lost, ..]
             && live.Find(lost.Node) is not null
+            && !room.HasRefused(lost.Node, leader.Range)
             && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
         )
             return stopping =>
@@ -109,6 +113,7 @@ internal sealed class VoterChanges(
         if (
             VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf)
                 is not { } wanted
+            || wanted.Any(name => room.HasRefused(name, leader.Range))
             || Volatile.Read(ref _moving) >= MaxMovesAtOnce
         )
             return null;
@@ -246,36 +251,56 @@ internal sealed class VoterChanges(
 
     /// <summary>
     /// Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.
+    /// The node must have room for the copy.
     /// </summary>
     /// <param name="leader">The range's leader.</param>
     /// <param name="name">The node.</param>
     /// <param name="lost">The replica there that is to be replaced; null when the node has none.</param>
-    public async Task<ReplicaDescriptor> PrepareAsync(RangeLeader leader, string name, Guid? lost)
+    /// <param name="isUnfilled">Whether a new one should wait for the replica beside it to fill it.</param>
+    public async Task<ReplicaDescriptor> PrepareAsync(
+        RangeLeader leader,
+        string name,
+        Guid? lost,
+        bool isUnfilled = false
+    )
     {
         var home = grains.GetGrain<INodeGrain>(name);
         var report = await home.ReportAsync();
         if (report.Replicas.FirstOrDefault(replica => replica.Range == leader.Range) is { } there)
         {
-            // Never reuse a replica that was a voter and left: its id is bound to the promises that it made.
+            // Never reuse a replica that is leaving: a request to delete it may be under way.
             var votes = there.Replica != lost && leader.Configuration.Contains(there.Replica);
             var hasLeft = (meta.Current?.FindMove(leader.Range)?.Leaving ?? []).Any(left => left.Id == there.Replica);
             if (there.Replica != lost && !votes && !hasLeft && there.State != ReplicaState.Broken)
+            {
+                if (!leader.Readers.Any(reader => reader.Id == there.Replica))
+                    await ReserveAsync(leader, name);
                 return new ReplicaDescriptor(name, there.Replica);
+            }
+
             if (!votes && await home.RemoveReplicaAsync(leader.Range, there.Replica, leader.Epoch) is { } kept)
                 throw new InvalidOperationException(kept.Detail);
         }
 
+        await ReserveAsync(leader, name);
         var fresh = new ReplicaDescriptor(name, Guid.NewGuid());
         return
             await home.CreateReplicasAsync(
                 new ReplicaCreation(
                     Guid.Parse(report.Incarnation),
-                    [new PlannedReplica(leader.Range, fresh.Id, RangeConfiguration.Unknown)]
+                    [new PlannedReplica(leader.Range, fresh.Id, RangeConfiguration.Unknown) { IsUnfilled = isUnfilled }]
                 )
             )
                 is { } refused
             ? throw new InvalidOperationException(refused.Detail)
             : fresh;
+    }
+
+    private async Task ReserveAsync(RangeLeader leader, string name)
+    {
+        var request = new RoomRequest(leader.Range, ((ILoggedReplica)leader.Replica).Size.Bytes, Waiting: leader.Range);
+        if (await room.ReserveAsync(name, request) is { } refused)
+            throw new InvalidOperationException(refused.Detail);
     }
 
     /// <summary>
@@ -296,7 +321,14 @@ internal sealed class VoterChanges(
                 var move = snapshot.FindMove(leader.Range);
                 if (range.Replicas.ToHashSet().SetEquals(voters) && move is not { IsReached: false })
                     return;
-                if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, Record(range, move, voters, sent), stopping))
+                if (
+                    await meta.TryChangeAsync(
+                        snapshot,
+                        snapshot.Catalog,
+                        Record(snapshot, range, voters, sent),
+                        stopping
+                    )
+                )
                     return;
             }
         }
@@ -308,8 +340,8 @@ internal sealed class VoterChanges(
     }
 
     private static IEnumerable<MetaChange> Record(
+        MetaSnapshot snapshot,
         RangeDescriptor range,
-        MoveRow? move,
         ReplicaDescriptor[] voters,
         long sent
     )
@@ -317,10 +349,7 @@ internal sealed class VoterChanges(
         var ordered = range
             .Replicas.Select(replica => Array.Find(voters, voter => voter.Node == replica.Node))
             .OfType<ReplicaDescriptor>();
-        ReplicaDescriptor[] readers =
-        [
-            .. (range.Readers ?? []).Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node)),
-        ];
+        var (move, readers) = (snapshot.FindMove(range.Id), ReaderPlacement.AfterVoters(snapshot, range, voters));
         var changed = range with
         {
             Replicas = [.. ordered.Union(voters)],
@@ -332,7 +361,7 @@ internal sealed class VoterChanges(
         );
         if (move is null)
             yield break;
-        var left = range.Replicas.Where(replica => !Array.Exists(voters, voter => voter.Node == replica.Node));
+        var left = range.Replicas.Except(readers);
         yield return MetaChange.Put(
             MetaRows.MoveKey(range.Id),
             move with

@@ -91,6 +91,7 @@ internal sealed class WideRanges(
         snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
         && (
             range.Readers is not null
+            || range.EarlierCopies is not null
             || snapshot.RuleOf(range) is { Readers.Count: > 0 }
             || range.Nodes.Select(snapshot.RegionOf).Distinct(StringComparer.Ordinal).Count() > 1
         );

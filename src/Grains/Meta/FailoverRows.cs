@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -41,4 +42,14 @@ internal sealed record SuccessionRow(
     ReplicaDescriptor Source,
     Lsn Applied,
     Guid First
-);
+)
+{
+    /// <summary>
+    /// If the source is an earlier copy: the range whose reader it is, which the same failover replaced. Else null.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RangeId? SplitOff { get; init; }
+
+    /// <summary>The range that has the source as a replica.</summary>
+    public RangeId Holder => SplitOff ?? Range.Id;
+}

@@ -73,6 +73,10 @@ internal sealed class MetaCache
     /// <summary>Why no refresh can succeed while this node's region is cut off; null if one may.</summary>
     public Failure? WhyCutOff => _routes.WhyCutOff(MetaRange);
 
+    /// <summary>Which voters the meta range lacks for a majority; null if none is known to.</summary>
+    public string? WhyNoMajority =>
+        MetaRange is var range && MetaRangeFile.IsFormed(range) ? _routes.WhyNoMajority(range, isNew: false) : null;
+
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
     /// <summary>

@@ -21,7 +21,7 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
 
     /// <inheritdoc cref="MetaCache.RefreshAsync"/>
     public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
-        RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken);
+        RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
 
     /// <summary>The same, but in a region that is cut off from the meta range it returns the last known view.</summary>
     public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
@@ -106,12 +106,12 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
             cancellationToken
         );
 
-    private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
+    private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken, bool isRead = false)
     {
         var budget = new TimeBudget(time, Patience);
+        GrainDbException? failed = null;
         while (true)
         {
-            GrainDbException failed;
             try
             {
                 return await attempt();
@@ -119,7 +119,13 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
             catch (GrainDbException exception)
                 when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
             {
-                failed = exception;
+                failed = meta.WhyNoMajority is { } loss
+                    ? new(exception.Failure with { Detail = $"{exception.Failure.Detail}; {loss}" })
+                    : exception;
+            }
+            catch (OperationCanceledException) when (isRead && failed is not null)
+            {
+                throw failed;
             }
 
             await Task.Delay(Pause, time, cancellationToken)

@@ -13,7 +13,9 @@ namespace GrainDb.Grains.Meta;
 /// The one row that every change of the meta range replaces by compare-and-set: it orders the changes and makes each of
 /// them conditional on everything that was read before it.
 /// </summary>
-/// <param name="DatabaseId">Drawn when the database is created; a node never joins another one.</param>
+/// <param name="DatabaseId">
+/// Drawn when the database is created; a node never joins another one. It signs transaction ids, so no answer shows it.
+/// </param>
 /// <param name="NextRangeId">Range ids are never reused.</param>
 /// <param name="RingVersion">Grows with every change of a node's weight or state.</param>
 internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVersion)
@@ -43,6 +45,15 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
 /// </summary>
 /// <param name="Id">The key's id.</param>
 internal sealed record FirstKeyRow(string Id);
+
+/// <summary>The API keys that were revoked last. Other keys can still ask what became of their transactions.</summary>
+/// <param name="Ids">Their ids, oldest first.</param>
+internal sealed record RevokedKeysRow(string[] Ids)
+{
+    private const int MaxIds = 256;
+
+    public RevokedKeysRow With(string id) => new([.. Ids.TakeLast(MaxIds - 1), id]);
+}
 
 /// <summary>A keyspace.</summary>
 /// <param name="Keyspace">Its configuration.</param>
@@ -129,8 +140,32 @@ internal sealed record NodeRow(
     /// </summary>
     public const int AvoidsSilentNodes = 7;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node keeps <see cref="RangeDescriptor.EarlierCopies"/>, and
+    /// reserves room for copies. No range names earlier copies before all nodes do.
+    /// </summary>
+    public const int GuardsCopies = 8;
+
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node reads the terms of idempotency keys: no key is guaranteed
+    /// before all nodes do.
+    /// </summary>
+    public const int KnowsStampTerms = 8;
+
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node knows the signatures of transaction ids, and searches only
+    /// some of its ranges for a transaction.
+    /// </summary>
+    public const int SignsTransactions = 8;
+
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node knows <see cref="ErrorCode.MemoryFull"/>: no refusal has
+    /// that code before all nodes do.
+    /// </summary>
+    public const int KnowsMemoryFull = 8;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = AvoidsSilentNodes;
+    public const int CurrentRecordFormat = KnowsMemoryFull;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all
@@ -176,6 +211,7 @@ internal static class MetaRows
     public const string SuccessionPrefix = "succeeded/";
     public const string BalancerKey = "balancer";
     public const string FirstKeyKey = "firstkey";
+    public const string RevokedKeysKey = "revokedkeys";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
 
@@ -223,6 +259,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(NodeRow))]
 [JsonSerializable(typeof(ApiKey))]
 [JsonSerializable(typeof(FirstKeyRow))]
+[JsonSerializable(typeof(RevokedKeysRow))]
 [JsonSerializable(typeof(RangeDescriptor))]
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Grains.Meta;
@@ -20,6 +21,7 @@ internal sealed class MetaSnapshot
     private readonly FrozenDictionary<RangeId, SplitRow> _splits;
     private readonly FrozenDictionary<RangeId, SplitRow> _splitsByNew;
     private readonly FrozenDictionary<RangeId, SuccessionRow> _successions;
+    private readonly ILookup<Guid, RangeDescriptor> _dependents;
 
     private MetaSnapshot(Timestamp version, CatalogRow catalog, Rows rows)
     {
@@ -30,6 +32,7 @@ internal sealed class MetaSnapshot
         Nodes = nodes;
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
         HadFirstKey = rows.HadFirstKey;
+        RevokedKeys = rows.RevokedKeys;
         BackupJobs = rows.BackupJobs;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
         LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
@@ -45,7 +48,10 @@ internal sealed class MetaSnapshot
         Lost = (rows.Balancer?.Lost ?? []).ToFrozenSet(StringComparer.Ordinal);
         Failovers = [.. rows.Failovers.OrderBy(failover => failover.SwitchedAt)];
         _successions = rows.Successions.ToFrozenDictionary(succession => succession.Range.Id);
-        HasReaders = ranges.Exists(range => range.Readers is not null);
+        HasReaders = ranges.Exists(range => range.Readers is not null || range.EarlierCopies is not null);
+        _dependents = ranges
+            .SelectMany(range => range.EarlierCopies ?? [], (range, copy) => (copy.Replica.Id, Range: range))
+            .ToLookup(pair => pair.Id, pair => pair.Range);
         var byKeyspace = ranges.ToLookup(range => range.Keyspace);
         _keyspaces = keyspaces.ToFrozenDictionary(
             row => row.Keyspace.Name,
@@ -79,6 +85,8 @@ internal sealed class MetaSnapshot
         WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
         RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
         AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
+        LogsStampTerms = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsStampTerms);
+        SignsTransactions = !catalog.IsFresh && AllNodesKnow(NodeRow.SignsTransactions);
     }
 
     private sealed class Rows
@@ -108,6 +116,8 @@ internal sealed class MetaSnapshot
         public BalancerRow? Balancer { get; set; }
 
         public bool HadFirstKey { get; set; }
+
+        public RevokedKeysRow RevokedKeys { get; set; } = new([]);
     }
 
     /// <summary>Version of the catalog row: grows with every change of anything in the meta range.</summary>
@@ -125,6 +135,8 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether there is a <see cref="FirstKeyRow"/>.</summary>
     public bool HadFirstKey { get; }
+
+    public RevokedKeysRow RevokedKeys { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -196,6 +208,9 @@ internal sealed class MetaSnapshot
     /// <summary>Whether any range has a reader, from which a forced failover could begin.</summary>
     public bool HasReaders { get; }
 
+    /// <summary>The ranges that name a replica as an earlier copy. It must keep their keys.</summary>
+    public IEnumerable<RangeDescriptor> FindDependents(Guid replica) => _dependents[replica];
+
     public FailoverRow FindFailover(string id) => Failovers.First(failover => failover.Id == id);
 
     /// <summary>What replaced a range; null if nothing did.</summary>
@@ -237,8 +252,8 @@ internal sealed class MetaSnapshot
 
     /// <summary>
     /// Where a strong range should be. Without regions in its keyspace, it is at home where its first replica is. A
-    /// range that is still to be split at a new prefix stays as it is, with the readers that it has. Null if its region
-    /// is not known.
+    /// range that is still to be split at a new prefix stays as it is, with readers where it has or had them. Null
+    /// if its region is not known.
     /// </summary>
     public HomeRule? RuleOf(RangeDescriptor range)
     {
@@ -247,7 +262,14 @@ internal sealed class MetaSnapshot
         if (!isUncut && map?.Keyspace.Regions?.RuleFor(range.Start) is { } rule)
             return rule;
         string[] readers = isUncut
-            ? [.. (range.Readers ?? []).Select(reader => RegionOf(reader.Node)).OfType<string>()]
+            ?
+            [
+                .. (range.Readers ?? [])
+                    .Concat((range.EarlierCopies ?? []).Select(copy => copy.Replica))
+                    .Select(reader => RegionOf(reader.Node))
+                    .OfType<string>()
+                    .Distinct(StringComparer.Ordinal),
+            ]
             : [];
         return RegionOf(range.Replicas[0].Node) is { } region ? new HomeRule("", region) { Readers = readers } : null;
     }
@@ -294,8 +316,21 @@ internal sealed class MetaSnapshot
     /// <summary>Whether all nodes answer the calls by which requests go around a silent node.</summary>
     public bool AvoidsSilentNodes { get; }
 
+    /// <summary>Whether leaders log the terms of idempotency keys.</summary>
+    public bool LogsStampTerms { get; }
+
+    /// <summary>Whether all nodes sign the ids of transactions that API keys begin.</summary>
+    public bool SignsTransactions { get; }
+
     /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
     public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);
+
+    /// <summary>The change that lists a replica which no row names as one that must be deleted.</summary>
+    public MetaChange Leave(RangeDescriptor range, ReplicaDescriptor replica)
+    {
+        var move = FindMove(range.Id) ?? new MoveRow(range.Id, Operation: "", [.. range.Nodes]) { IsReached = true };
+        return MetaChange.Put(MetaRows.MoveKey(range.Id), move with { Leaving = [.. move.Leaving ?? [], replica] });
+    }
 
     /// <summary>Builds the view from the rows of one scan.</summary>
     /// <exception cref="InvalidDataException">The catalog row is missing, or a row cannot be read.</exception>
@@ -316,6 +351,9 @@ internal sealed class MetaSnapshot
                     break;
                 case "" when key == MetaRows.FirstKeyKey:
                     known.HadFirstKey = true;
+                    break;
+                case "" when key == MetaRows.RevokedKeysKey:
+                    known.RevokedKeys = MetaRows.Decode<RevokedKeysRow>(row.Value);
                     break;
                 case MetaRows.KeyspacePrefix:
                     known.Keyspaces.Add(MetaRows.Decode<KeyspaceRow>(row.Value));

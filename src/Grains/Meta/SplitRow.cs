@@ -24,13 +24,16 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
 
     /// <summary>
     /// The new range takes the part of the old one that begins at a key, with a replica beside each of its voters.
+    /// It also gets a reader beside each reader that is up and in one of its regions. All readers keep its keys until
+    /// it has its own.
     /// </summary>
     public static SplitRow Plan(
         MetaSnapshot snapshot,
         RangeDescriptor range,
         byte[] key,
         ReplicaDescriptor[] voters,
-        Epoch epoch
+        Epoch epoch,
+        Func<string, bool> isLive
     )
     {
         // Its leader is the node of its home that leads least of this keyspace: the ranges of other keyspaces may be
@@ -43,18 +46,43 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             .ThenBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
             .ThenBy(voter => Leads(voter.Node, snapshot.Ranges))
             .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
-        return new SplitRow(
-            range.Id,
-            new RangeDescriptor(
-                new RangeId(snapshot.Catalog.NextRangeId),
-                range.Keyspace,
-                key,
-                range.End,
-                Generation: 1,
-                [.. replicas]
-            ),
-            epoch.Value
+        var part = new RangeDescriptor(
+            new RangeId(snapshot.Catalog.NextRangeId),
+            range.Keyspace,
+            key,
+            range.End,
+            Generation: 1,
+            [.. replicas]
         );
+        if (snapshot.AllNodesKnow(NodeRow.GuardsCopies))
+            part = WithReaders(snapshot, range, part, isLive);
+        return new SplitRow(range.Id, part, epoch.Value);
+    }
+
+    private static RangeDescriptor WithReaders(
+        MetaSnapshot snapshot,
+        RangeDescriptor range,
+        RangeDescriptor part,
+        Func<string, bool> isLive
+    )
+    {
+        var old = range.Readers ?? [];
+        EarlierCopy[] earlier =
+        [
+            .. range.EarlierCopies ?? [],
+            .. old.Select(reader => new EarlierCopy(range.Id, reader)),
+        ];
+        if (earlier.Length == 0)
+            return part;
+        part = part with { EarlierCopies = earlier };
+        string?[] regions = snapshot.RuleOf(part) is { } rule ? [rule.Home, .. rule.Readers] : [];
+        ReplicaDescriptor[] readers =
+        [
+            .. old.Select(reader => reader.Node)
+                .Where(name => isLive(name) && part.On(name) is null && regions.Contains(snapshot.RegionOf(name)))
+                .Select(name => new ReplicaDescriptor(name, Guid.NewGuid())),
+        ];
+        return part with { Readers = readers.Length == 0 ? null : readers };
     }
 
     /// <summary>The same for another leader, whose voters may be others.</summary>
@@ -64,7 +92,12 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
         var added = voters
             .Where(voter => New.On(voter.Node) is null)
             .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
-        return this with { New = New with { Replicas = [.. kept, .. added] }, Epoch = epoch.Value };
+        var readers = New.Readers?.Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node)).ToArray();
+        return this with
+        {
+            New = New with { Replicas = [.. kept, .. added], Readers = readers is [] ? null : readers },
+            Epoch = epoch.Value,
+        };
     }
 
     /// <summary>

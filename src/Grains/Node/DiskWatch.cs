@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Node;
@@ -78,4 +79,7 @@ internal static partial class DiskWatchLog
 
     [LoggerMessage(1112, LogLevel.Warning, "cannot measure the free space on the disk of {Directory}: {Reason}")]
     public static partial void Unknown(ILogger logger, string directory, string reason);
+
+    [LoggerMessage(1113, LogLevel.Warning, "range {Range} is not split or copied until there is room: {Reason}")]
+    public static partial void CopyRefused(ILogger logger, RangeId range, string reason);
 }

@@ -17,6 +17,12 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
 {
     private const string FileName = "node.json";
 
+    /// <summary>
+    /// Names a database in a message. Its whole id signs transaction ids, and any API key can read why a node is not
+    /// ready.
+    /// </summary>
+    public static string NameOf(Guid database) => database.ToString("N")[..8];
+
     /// <exception cref="NodeStartException">
     /// The directory belongs to another node, or a new node would get a name that no URL path can contain. Existing
     /// nodes with such a name may keep it.
@@ -55,6 +61,21 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
                 $"the data directory {directory} belongs to node '{identity.Node}', not to '{node}'"
             );
         return identity;
+    }
+
+    /// <summary>Null if the file is missing or unusable. <see cref="LoadOrCreate"/> tells why.</summary>
+    public static Guid? FindIncarnation(IWalFileSystem files, string directory, string node)
+    {
+        try
+        {
+            return files.FileExists(Path.Combine(directory, FileName))
+                ? LoadOrCreate(files, directory, node).Incarnation
+                : null;
+        }
+        catch (Exception exception) when (exception is IOException or WalCorruptionException or NodeStartException)
+        {
+            return null;
+        }
     }
 
     public void Save(IWalFileSystem files, string directory) =>

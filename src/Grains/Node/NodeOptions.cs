@@ -1,3 +1,4 @@
+using GrainDb.Engine.State;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 
@@ -48,6 +49,13 @@ public sealed class NodeOptions
     /// timeout of a step, and the same on every node.
     /// </summary>
     public TimeSpan SagaRetention { get; set; } = TimeSpan.FromDays(7);
+
+    /// <summary>What this node's leaders and eventual replicas promise for idempotency keys.</summary>
+    public IdempotencyBounds Idempotency { get; set; } = DefaultIdempotency;
+
+    /// <summary>The default of <see cref="Idempotency"/>, which follows the limit of this process's heap.</summary>
+    public static IdempotencyBounds DefaultIdempotency =>
+        IdempotencyBounds.ForHeap(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
     /// <summary>
     /// How long a node may be down before its replicas are made anew on others. The same on every node.

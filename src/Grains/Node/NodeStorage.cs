@@ -1,4 +1,5 @@
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -38,11 +39,17 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     {
         _node = node;
         _options = options;
-        Files = files;
         Clock = clock;
         _logger = logger;
         _rangesDirectory = Path.Combine(node.DataDirectory, "ranges");
-        Room = new DiskRoom(files, node.DataDirectory, options.Wal.ReservedFreeBytes + node.MaxValueBytes);
+        Room = new DiskRoom(
+            files,
+            node.DataDirectory,
+            options.Wal.ReservedFreeBytes + node.MaxValueBytes,
+            options.Wal.MaxSegmentBytes
+        );
+        Files = new ReservingFileSystem(files, Room);
+        Memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes) { HasOlderPeers = true };
     }
 
     public IWalFileSystem Files { get; }
@@ -50,6 +57,8 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     public HybridLogicalClock Clock { get; }
 
     public DiskRoom Room { get; }
+
+    public MemoryGuard Memory { get; }
 
     public NodeIdentity Identity => _identity ?? throw new InvalidOperationException("the data directory is not open");
 
@@ -150,7 +159,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         lock (_manifestLock)
         {
             if (Identity.DatabaseId is { } database)
-                return new(null, $"node {_node.Name} belongs to database {database}");
+                return new(null, $"node {_node.Name} belongs to database {NodeIdentity.NameOf(database)}");
             if (Manifest.Find(RangeId.Meta) is not { IsOpened: false } entry)
                 return new(null, $"node {_node.Name} has no unused replica of the meta range");
             if (Manifest.MetaOfferedTo is { } other && other != formingReplica)
@@ -191,6 +200,25 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         lock (_manifestLock)
             Manifest.Unlist(range, replica);
         NodeStorageLog.Removed(_logger, range);
+    }
+
+    /// <summary>Where the files of a replica stay that was set aside. Only an operator deletes them.</summary>
+    public string AsidePathOf(RangeId range, Guid replica) => $"{DirectoryOf(range)}.aside-{replica:N}";
+
+    /// <summary>
+    /// Removes a replica that is not in use, and keeps its files. After a crash behind the rename, the replica counts
+    /// as lost, and is removed as such.
+    /// </summary>
+    /// <returns>False if the node does not have this replica.</returns>
+    public bool TrySetAside(RangeId range, Guid replica)
+    {
+        if (FindReplica(range)?.Id != replica)
+            return false;
+        Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
+        Files.SyncDirectory(_rangesDirectory);
+        RetireReplica(range, replica);
+        DeleteReplica(range, replica);
+        return true;
     }
 
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>
@@ -335,6 +363,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
     private void DeleteFiles(string directory)
     {
+        Room.Release(directory);
         if (!Files.DirectoryExists(directory))
             return;
         Clear(directory);
@@ -393,12 +422,17 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             entry.Initial == RangeConfiguration.Unknown ? ReplicaStanding.Later : ReplicaStanding.First,
             _options.Wal,
             _options.GroupCommit
-        );
+        )
+        {
+            Idempotency = _node.Idempotency,
+            Memory = Memory,
+        };
 
     private RangeReplicaOptions OptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
         new(range, entry.Id, DirectoryOf(range), _options.Wal, _options.GroupCommit, entry.Initial)
         {
             IsUnfilled = entry.IsUnfilled,
+            Memory = Memory,
         };
 
     /// <summary>
@@ -413,6 +447,41 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         catch (IOException)
         {
             return 0;
+        }
+    }
+
+    /// <summary>The size of all files of a replica; zero if they have just been deleted.</summary>
+    public long FileBytes(RangeId range)
+    {
+        var directory = DirectoryOf(range);
+        try
+        {
+            return Files
+                .ListFiles(directory)
+                .Sum(name =>
+                {
+                    using var file = Files.OpenRead(Path.Combine(directory, name));
+                    return file.Length;
+                });
+        }
+        catch (IOException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>The size of the newest checkpoint of a closed replica; zero if it has none.</summary>
+    public long CheckpointBytes(RangeId range)
+    {
+        try
+        {
+            return Files.DirectoryExists(DirectoryOf(range))
+                ? ClosedLogSize.OfCheckpoint(Files, DirectoryOf(range))
+                : 0;
+        }
+        catch (IOException)
+        {
+            return 0; // opening the replica meets the error again, and reports it
         }
     }
 
@@ -439,5 +508,6 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             Files.Delete(Path.Combine(directory, file));
     }
 
-    private string DirectoryOf(RangeId range) => Path.Combine(_rangesDirectory, range.ToString());
+    /// <summary>Where the replica of a range has its files.</summary>
+    public string DirectoryOf(RangeId range) => Path.Combine(_rangesDirectory, range.ToString());
 }

@@ -10,11 +10,20 @@ public sealed class StorageOptions
     /// <summary>The default of <see cref="CheckpointBytesPerSecond"/>.</summary>
     public const long DefaultCheckpointBytesPerSecond = 24 << 20;
 
+    /// <summary>About the heap of a node without data.</summary>
+    private const long EmptyNodeBytes = 96 << 20;
+
+    /// <summary>About what a further node in the same process adds. Most is for the counters of its dashboard.</summary>
+    private const long FurtherNodeBytes = 32 << 20;
+
     /// <summary>A range without requests for this long is unloaded after a checkpoint.</summary>
     public TimeSpan UnloadIdleAfter { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>If version chains need more memory than this, the node unloads the longest idle ranges early.</summary>
-    public long MemoryBudgetBytes { get; set; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
+    /// <summary>
+    /// If its data takes more memory than this, the node refuses writes. From 70 % on it unloads idle ranges early. The
+    /// default is half of what the process may use, after 96 MiB for the node itself.
+    /// </summary>
+    public long MemoryBudgetBytes { get; set; } = DefaultBudgetOf(nodes: 1);
 
     /// <summary>How often the node checks for due checkpoints and idle ranges.</summary>
     public TimeSpan MaintenanceInterval { get; set; } = TimeSpan.FromSeconds(1);
@@ -33,4 +42,14 @@ public sealed class StorageOptions
 
     /// <summary>How much may wait for a flush, per range.</summary>
     public GroupCommitOptions GroupCommit { get; set; } = GroupCommitOptions.Default;
+
+    /// <summary>The memory for requests that are under way, beside <see cref="MemoryBudgetBytes"/>.</summary>
+    internal long TransitBytes => MemoryBudgetBytes / 4;
+
+    /// <summary>The memory for the data of so many nodes together, which run in this process.</summary>
+    internal static long DefaultBudgetOf(int nodes)
+    {
+        var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        return Math.Max((limit - EmptyNodeBytes - ((nodes - 1) * FurtherNodeBytes)) / 2, limit / 8);
+    }
 }

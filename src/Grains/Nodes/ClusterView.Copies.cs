@@ -1,18 +1,28 @@
+using GrainDb.Interfaces.Nodes;
+
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>The verdicts for probes: whether a node may stop, and whether this one has its data.</summary>
 internal sealed partial class ClusterView
 {
+    /// <summary>
+    /// Probes may need no key, so they must not keep looks running back to back. Callers wait for the next look: a
+    /// verdict that was kept could let a second node stop.
+    /// </summary>
+    private static readonly TimeSpan PauseBetweenLooks = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _gate = new();
     private Task<CopyVerdicts>? _judging;
+    private long? _lookEnded; // used by one look at a time
     private volatile bool _hasCaughtUp;
 
+    /// <summary>Full memory is no reason: the remedy is to restart each node with more.</summary>
     public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
-        (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
+        storage.Room.WhyFull ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
 
-    /// <summary>A full disk takes no snapshot, so waiting would only keep the node from serving reads.</summary>
+    /// <summary>A full node takes no snapshot, so waiting would only keep it from serving reads.</summary>
     public async Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
-        _hasCaughtUp || storage.Room.WhyFull is not null
+        _hasCaughtUp || storage.Room.WhyFull is not null || storage.Memory.Level == MemoryLevel.Exhausted
             ? null
             : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNotCaughtUp;
 
@@ -26,11 +36,25 @@ internal sealed partial class ClusterView
         {
             if (_judging is not { IsCompleted: false })
             {
-                _judging = Task.Run(LookAtCopiesAsync);
+                _judging = Task.Run(LookAfterPauseAsync);
                 _judging.Ignore();
             }
 
             return _judging;
+        }
+    }
+
+    private async Task<CopyVerdicts> LookAfterPauseAsync()
+    {
+        if (_lookEnded is { } ended && PauseBetweenLooks - time.GetElapsedTime(ended) is { Ticks: > 0 } left)
+            await Task.Delay(left, time);
+        try
+        {
+            return await LookAtCopiesAsync();
+        }
+        finally
+        {
+            _lookEnded = time.GetTimestamp();
         }
     }
 

@@ -4,6 +4,7 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -26,6 +27,8 @@ internal sealed partial class ClusterView(
     LiveNodes live,
     SilentNodes silent,
     RangeSizes sizes,
+    CopyRoom room,
+    MajorityCheck majorities,
     IGrainFactory grains,
     ILocalSiloDetails silo,
     TimeProvider time
@@ -134,6 +137,7 @@ internal sealed partial class ClusterView(
                     )
                     {
                         Version = reports[row.Name]?.Version,
+                        MemoryFull = reports[row.Name]?.MemoryFull,
                         Settings = row.Settings,
                     };
                 }),
@@ -153,11 +157,7 @@ internal sealed partial class ClusterView(
             .Ranges.Where(range => keyspace is null || range.Keyspace == keyspace)
             .OrderBy(range => range.Id.Value)
             .ToList();
-        var reports = await CollectReportsAsync(
-            ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(),
-            cancellationToken
-        );
-        var statuses = RangeStatusBuilder.BuildAll(snapshot, ranges, reports);
+        var statuses = await BuildStatusesAsync(snapshot, ranges, cancellationToken);
         return [.. unhealthyOnly ? statuses.Where(RangeStatusBuilder.IsUnhealthy) : statuses];
     }
 
@@ -166,11 +166,24 @@ internal sealed partial class ClusterView(
         var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
         var descriptor = snapshot.FindRange(range)
             ?? throw Failed(ErrorCode.RangeNotFound, $"there is no range {range}");
+        return (await BuildStatusesAsync(snapshot, [descriptor], cancellationToken)).Single();
+    }
+
+    private async Task<IEnumerable<RangeStatus>> BuildStatusesAsync(
+        MetaSnapshot snapshot,
+        List<RangeDescriptor> ranges,
+        CancellationToken cancellationToken
+    )
+    {
+        var asking = room.FindRefusedAsync(cancellationToken);
         var reports = await CollectReportsAsync(
-            descriptor.AllReplicas.Select(replica => replica.Node).Distinct(),
+            ranges.SelectMany(range => range.AllReplicas, (_, replica) => replica.Node).Distinct(),
             cancellationToken
         );
-        return RangeStatusBuilder.BuildAll(snapshot, [descriptor], reports).Single();
+        var refused = await asking;
+        return RangeStatusBuilder
+            .BuildAll(snapshot, ranges, reports)
+            .Select(status => status with { WaitingFor = refused[status.Descriptor.Id].FirstOrDefault() });
     }
 
     public async Task TransferLeaderAsync(RangeId range, string target, CancellationToken cancellationToken)
@@ -249,6 +262,11 @@ internal sealed partial class ClusterView(
             var routingKey = key is { } at
                 ? snapshot.FindKeyspace(descriptor.Keyspace)!.RoutingKeyOf(at).ToArray()
                 : null;
+            await majorities.RequireAsync(
+                view => view.FindRange(range) is { } found ? [found] : [],
+                $"range {range} is not split",
+                cancellationToken
+            );
             if ((await GetRangeAsync(range, cancellationToken)).Leader is { } leader)
             {
                 try
@@ -318,7 +336,9 @@ internal sealed partial class ClusterView(
         Task.FromResult(
             !live.IsActive(silo.SiloAddress)
                 ? "the silo is not an active member of the cluster"
-                : clocks.WhyNotReady ?? membership.NotReady ?? (readsSuffice ? null : storage.Room.WhyFull)
+                : clocks.WhyNotReady
+                    ?? membership.NotReady
+                    ?? (readsSuffice ? null : storage.Room.WhyFull ?? storage.Memory.FullReason)
         );
 
     /// <summary>
@@ -328,14 +348,11 @@ internal sealed partial class ClusterView(
     public Task WaitUntilReadyAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(membership.FirstReady, clocks.FirstRight).WaitAsync(cancellationToken);
 
-    private async Task<Dictionary<string, NodeReport?>> CollectReportsAsync(
-        IEnumerable<string> nodes,
-        CancellationToken cancellationToken
-    )
+    private async Task<NodeReports> CollectReportsAsync(IEnumerable<string> nodes, CancellationToken cancellationToken)
     {
         var pending = nodes.ToDictionary(name => name, name => ReportAsync(name, cancellationToken));
         await Task.WhenAll(pending.Values);
-        return pending.ToDictionary(pair => pair.Key, pair => pair.Value.Result);
+        return new(pending.ToDictionary(pair => pair.Key, pair => pair.Value.Result));
     }
 
     /// <summary>Returns null if the node does not answer in time. Silence does not mean that it is healthy.</summary>

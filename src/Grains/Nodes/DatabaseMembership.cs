@@ -47,6 +47,9 @@ internal sealed class DatabaseMembership(
     private readonly TaskCompletionSource _firstReady = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _notReady = "the node is starting";
 
+    /// <summary>What the log has said of each unfinished keyspace. One may wait for a lost node for days.</summary>
+    private readonly Dictionary<string, string> _unfinished = new(StringComparer.Ordinal);
+
     /// <summary>Why the node is not ready; null if it is.</summary>
     public string? NotReady => _notReady;
 
@@ -103,8 +106,9 @@ internal sealed class DatabaseMembership(
         if (storage.Identity.DatabaseId is not { } joined)
             storage.JoinDatabase(snapshot.Catalog.DatabaseId);
         else if (joined != snapshot.Catalog.DatabaseId)
-            return $"the data directory belongs to database {joined}, but this cluster has database "
-                + $"{snapshot.Catalog.DatabaseId}; start the node with the right directory or cluster";
+            return $"the data directory belongs to database {NodeIdentity.NameOf(joined)}, "
+                + $"but this cluster has database {NodeIdentity.NameOf(snapshot.Catalog.DatabaseId)}; "
+                + "start the node with the right directory or cluster";
         snapshot = await RegisterAsync(snapshot, cancellationToken);
         if (snapshot.FindNode(node.Name) is { State: NodeState.Removed })
             return "this node was removed from the cluster and can be stopped; "
@@ -301,6 +305,7 @@ internal sealed class DatabaseMembership(
                 await keyspaces.EnsureAsync(row.Keyspace, cancellationToken);
             else if (meta.Current!.FindKeyspace(row.Keyspace.Name) is { IsGoing: true } going)
                 await keyspaces.FinishDeletingAsync(going, cancellationToken);
+            _unfinished.Remove(row.Keyspace.Name);
             return true;
         }
         catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.KeyspaceExists)
@@ -309,7 +314,9 @@ internal sealed class DatabaseMembership(
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
-            DatabaseMembershipLog.KeyspaceUnfinished(logger, row.Keyspace.Name, exception.Message);
+            if (_unfinished.GetValueOrDefault(row.Keyspace.Name) != exception.Message)
+                DatabaseMembershipLog.KeyspaceUnfinished(logger, row.Keyspace.Name, exception.Message);
+            _unfinished[row.Keyspace.Name] = exception.Message;
             return false;
         }
     }

@@ -54,7 +54,7 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
         if (!IsFormedHere(own))
         {
             if (await LearnAsync(cancellationToken) is { DatabaseId: { } database })
-                return $"database {database} already exists";
+                return $"database {NodeIdentity.NameOf(database)} already exists";
             var absent = node.BootstrapNodes.Where(name => live.Find(name) is null).ToList();
             if (absent.Count > 0)
                 return $"waiting for bootstrap nodes to create the database; missing: {string.Join(", ", absent)}";

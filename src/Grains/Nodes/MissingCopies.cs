@@ -1,6 +1,5 @@
 using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Nodes;
@@ -12,7 +11,7 @@ namespace GrainDb.Grains.Nodes;
 internal static class MissingCopies
 {
     /// <summary>Why the range may lose its majority, or have to wait, if one node stops; null if it does not.</summary>
-    public static string? Find(RangeStatus status, IReadOnlyDictionary<string, NodeReport?> reports) =>
+    public static string? Find(RangeStatus status, NodeReports reports) =>
         status.LacksReplicas
             ? $"{NameOf(status)} has not got all its replicas yet"
             : Problems(status, new RangeReports(status.Descriptor, reports))
@@ -24,7 +23,7 @@ internal static class MissingCopies
     /// then, nor does it with a full disk. A broken replica counts only if the node lacks it: one that is there may
     /// never be rebuilt, and must not keep the node from serving all other ranges.
     /// </summary>
-    public static string? FindOn(string node, RangeStatus status, IReadOnlyDictionary<string, NodeReport?> reports)
+    public static string? FindOn(string node, RangeStatus status, NodeReports reports)
     {
         var together = new RangeReports(status.Descriptor, reports);
         var (voter, text) = Problems(status, together).FirstOrDefault(found => found.Voter.Node == node);
@@ -34,10 +33,7 @@ internal static class MissingCopies
         return voter.State switch
         {
             ReplicaState.ReadOnly => null,
-            ReplicaState.Broken
-                when reports[node]!.Replicas.Any(held =>
-                    held.Replica == voter.Id && held.Range == status.Descriptor.Id
-                ) => null,
+            ReplicaState.Broken when reports.Holds(node, status.Descriptor.Id, voter.Id!.Value) => null,
             ReplicaState.Behind => text,
             _ => together.IsLed || others * 2 > together.Voters.Count ? text : null,
         };

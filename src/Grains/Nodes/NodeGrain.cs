@@ -1,3 +1,4 @@
+using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
@@ -32,6 +33,7 @@ namespace GrainDb.Grains.Nodes;
 internal sealed class NodeGrain(
     NodeOptions node,
     NodeStorage storage,
+    IncomingCopies copies,
     NodeReplicas replicas,
     ReplicaHost host,
     LocalRanges local,
@@ -62,6 +64,10 @@ internal sealed class NodeGrain(
         return Task.Run(() => storage.CreateReplicas(creation));
     }
 
+    public Task<Failure?> ReserveRoomAsync(RoomRequest request) => Task.Run(() => copies.Reserve(request));
+
+    public Task<RefusedCopy[]> GetRefusedCopiesAsync() => Task.FromResult(copies.FindRefused());
+
     public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
         Task.Run(() => replicas.HostOf(range).RemoveReplicaAsync(range, replica, epoch));
 
@@ -83,11 +89,23 @@ internal sealed class NodeGrain(
             await Task.Delay(LeaseRound, time);
     }
 
-    public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction)
+    public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) =>
+        Task.FromResult(Find(transaction, local.All));
+
+    public Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction) =>
+        FenceAsync(transaction, local.All.Where(leader => leader.Range != RangeId.Meta));
+
+    public Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences)
+    {
+        var leaders = ranges.Select(range => local.Find(range)).OfType<RangeLeader>();
+        return fences ? FenceAsync(transaction, leaders) : Task.FromResult(Find(transaction, leaders));
+    }
+
+    private static TransactionMemories Find(TransactionId transaction, IEnumerable<RangeLeader> leaders)
     {
         var (commit, isAborted) = (Timestamp.Zero, false);
         var asked = new List<RangeId>();
-        foreach (var leader in local.All)
+        foreach (var leader in leaders)
         {
             if (!leader.Decisions.TryFindOutcome(transaction, out var outcome))
                 continue;
@@ -96,13 +114,16 @@ internal sealed class NodeGrain(
             isAborted |= outcome is { IsZero: true };
         }
 
-        return Task.FromResult(new TransactionMemories(commit, isAborted, [.. asked]));
+        return new(commit, isAborted, [.. asked]);
     }
 
-    public async Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction)
+    private static async Task<TransactionMemories> FenceAsync(
+        TransactionId transaction,
+        IEnumerable<RangeLeader> leaders
+    )
     {
         var answers = await Task.WhenAll(
-            local.All.Select(async leader => (leader.Range, Result: await leader.Decisions.FenceAsync(transaction)))
+            leaders.Select(async leader => (leader.Range, Result: await leader.Decisions.FenceAsync(transaction)))
         );
         var asked = answers.Where(answer => answer.Result?.Failure is null).ToList();
         var outcomes = asked.Select(answer => answer.Result?.Outcome).OfType<Timestamp>().ToList();
@@ -136,7 +157,8 @@ internal sealed class NodeGrain(
         return Task.CompletedTask;
     }
 
-    public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report() with { Version = node.Version });
+    public Task<NodeReport> ReportAsync() =>
+        Task.FromResult(replicas.Report() with { Version = node.Version, MemoryFull = storage.Memory.FullReason });
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 

@@ -6,11 +6,11 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>What the reports of a range's voters say together: who leads, and who keeps up.</summary>
-internal sealed class RangeReports(RangeDescriptor range, IReadOnlyDictionary<string, NodeReport?> reports)
+internal sealed class RangeReports(RangeDescriptor range, NodeReports reports)
 {
     /// <summary>The voters in the range's order. The report is null if the node did not answer.</summary>
     public List<(ReplicaDescriptor Replica, ReplicaReport? Report)> Voters { get; } =
-    [.. range.Replicas.Select(replica => (replica, RangeStatusBuilder.Find(reports, replica, range.Id)))];
+    [.. range.Replicas.Select(replica => (replica, reports.Find(replica, range.Id)))];
 
     /// <summary>The leader of the newest epoch, else a candidate, which has no epoch yet; else the default.</summary>
     public (ReplicaDescriptor? Replica, ReplicaReport? Report) Leader =>

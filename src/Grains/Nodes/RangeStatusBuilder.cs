@@ -16,7 +16,7 @@ internal static class RangeStatusBuilder
     public static IEnumerable<RangeStatus> BuildAll(
         MetaSnapshot snapshot,
         IEnumerable<RangeDescriptor> ranges,
-        IReadOnlyDictionary<string, NodeReport?> reports
+        NodeReports reports
     )
     {
         const int Usual = KeyspaceRules.DefaultReplicationFactor;
@@ -25,6 +25,7 @@ internal static class RangeStatusBuilder
             Build(range, snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong, reports)
                 .WithAnchorRegions(snapshot) with
             {
+                LacksReadersIn = FindRegionsWithoutCopy(snapshot, range, reports),
                 HasFewReplicas = few.Contains(range.Keyspace),
                 LacksReplicas =
                     range.Replicas is [var first, ..] and { Length: < Usual }
@@ -35,11 +36,7 @@ internal static class RangeStatusBuilder
         );
     }
 
-    public static RangeStatus Build(
-        RangeDescriptor range,
-        KeyspaceFamily family,
-        IReadOnlyDictionary<string, NodeReport?> reports
-    )
+    public static RangeStatus Build(RangeDescriptor range, KeyspaceFamily family, NodeReports reports)
     {
         var together = new RangeReports(range, reports);
         var known = together.Voters;
@@ -52,7 +49,7 @@ internal static class RangeStatusBuilder
                 .MaxBy(report => (report!.Epoch, report.Lsn))
                 ?.Configuration;
         var readers = (range.Readers ?? []).Select(reader =>
-            ToStatus(reader.Node, Find(reports, reader, range.Id), together) with
+            ToStatus(reader.Node, reports.Find(reader, range.Id), together) with
             {
                 Id = reader.Id,
                 Role = ReplicaRole.Reader,
@@ -85,6 +82,25 @@ internal static class RangeStatusBuilder
         };
     }
 
+    /// <summary>A reader is complete if it has a snapshot to serve, and is not far behind.</summary>
+    private static string[]? FindRegionsWithoutCopy(MetaSnapshot snapshot, RangeDescriptor range, NodeReports reports)
+    {
+        if (
+            range.Id == RangeId.Meta
+            || snapshot.FindActive(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Strong }
+            || snapshot.RuleOf(range) is not { Readers.Count: > 0 } rule
+        )
+            return null;
+        var together = new RangeReports(range, reports);
+        var complete = (range.Readers ?? []).Where(reader =>
+            reports.Find(reader, range.Id) is { Snapshot.IsZero: false } report
+            && Works(ToStatus(reader.Node, report, together))
+        );
+        var covered = range.Replicas.Concat(complete).Select(replica => snapshot.RegionOf(replica.Node)).ToList();
+        string[] lacking = [.. rule.Readers.Where(region => !covered.Contains(region))];
+        return lacking.Length == 0 ? null : lacking;
+    }
+
     /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
     private static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) =>
         status with
@@ -101,7 +117,8 @@ internal static class RangeStatusBuilder
                 .ToArray(),
         };
 
-    public static bool IsUnhealthy(RangeStatus status) => status.LacksReplicas || !status.Replicas.All(Works);
+    public static bool IsUnhealthy(RangeStatus status) =>
+        status.LacksReplicas || status.LacksReadersIn is not null || !status.Replicas.All(Works);
 
     public static bool Works(ReplicaStatus replica) => replica.State is ReplicaState.Idle or ReplicaState.Member;
 
@@ -149,23 +166,4 @@ internal static class RangeStatusBuilder
             .Select(pair => pair.Report is { Eventual: not null } report ? figure(report) : -1)
             .DefaultIfEmpty(-1)
             .Max();
-
-    /// <summary>Finds the report of exactly this replica, not of another replica of the same range.</summary>
-    public static ReplicaReport? Find(
-        IReadOnlyDictionary<string, NodeReport?> reports,
-        ReplicaDescriptor wanted,
-        RangeId range
-    )
-    {
-        if (reports.GetValueOrDefault(wanted.Node) is not { } report)
-            return null;
-        return report.Replicas.FirstOrDefault(replica => replica.Range == range && replica.Replica == wanted.Id)
-            ?? new ReplicaReport
-            {
-                Range = range,
-                Replica = wanted.Id,
-                State = ReplicaState.Broken,
-                Detail = $"the node has no replica {wanted.Id}; it was removed, or the data directory was replaced",
-            };
-    }
 }

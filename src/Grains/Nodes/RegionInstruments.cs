@@ -2,11 +2,13 @@ using System.Diagnostics.Metrics;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Maintenance;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Nodes;
 
@@ -44,6 +46,12 @@ internal sealed class RegionInstruments(
             Records,
             "{record}",
             "Committed records of ranges led here that their readers lack, by home and region of the reader."
+        );
+        meter.CreateObservableGauge(
+            "graindb.reader.missing",
+            Missing,
+            "{range}",
+            "Ranges led here without a complete copy in a region where their rule names a reader, by home and region."
         );
     }
 
@@ -91,6 +99,33 @@ internal sealed class RegionInstruments(
                     Tag("home", readers.Key.Home),
                     Tag("region", readers.Key.Region)
                 ));
+
+    private IEnumerable<Measurement<int>> Missing() =>
+        meta.Current is not { Regions.Count: > 1 } snapshot
+            ? []
+            : local
+                .All.SelectMany(leader => CopiesOf(snapshot, leader))
+                .GroupBy(copy => (copy.Home, copy.Region))
+                .Select(copies => new Measurement<int>(
+                    copies.Count(copy => !copy.IsComplete),
+                    Tag("home", copies.Key.Home),
+                    Tag("region", copies.Key.Region)
+                ));
+
+    private IEnumerable<(string Home, string Region, bool IsComplete)> CopiesOf(
+        MetaSnapshot snapshot,
+        RangeLeader leader
+    )
+    {
+        if (
+            leader.Range == RangeId.Meta
+            || snapshot.FindRange(leader.Range) is not { } range
+            || snapshot.RuleOf(range) is not { } rule
+        )
+            return [];
+        var placement = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf);
+        return rule.Readers.Select(region => (rule.Home, region, placement.HasCopyIn(region)));
+    }
 
     private static string? HomeOf(MetaSnapshot snapshot, RangeLeader leader) =>
         snapshot.RuleOf(snapshot.FindRange(leader.Range) ?? leader.Descriptor)?.Home;

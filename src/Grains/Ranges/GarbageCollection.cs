@@ -2,15 +2,23 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
 /// Raises a range's GC threshold to now minus its keyspace's retention, and collects in slices between other work.
 /// </summary>
-internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock, TimeProvider time)
+internal sealed class GarbageCollection(
+    MetaCache meta,
+    NodeStorage storage,
+    HybridLogicalClock clock,
+    TimeProvider time
+)
 {
     private const int KeysPerSlice = 2_000;
 
@@ -24,25 +32,32 @@ internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock
 
     private static readonly TimeSpan LongestInterval = TimeSpan.FromHours(1);
 
+    private static readonly TimeSpan IntervalWhenFull = TimeSpan.FromSeconds(5);
+
     /// <summary>
-    /// Whether the range was last collected long enough ago, and at least <paramref name="shortest"/> ago.
+    /// Whether the range was last collected long enough ago. That is at least <paramref name="shortest"/>, unless this
+    /// node's memory is full. A node that lacks memory collects more often, but keeps the retention.
     /// </summary>
     public bool IsDue(RangeLeader leader, TimeSpan shortest)
     {
-        var interval = KeyspaceOf(leader).Retention / CollectionsPerRetention;
+        var interval = KeyspaceOf(leader.Descriptor).Retention / CollectionsPerRetention;
+        var memory = storage.Memory.Level;
         interval =
-            interval < shortest ? shortest
+            memory >= MemoryLevel.Full && shortest > IntervalWhenFull ? IntervalWhenFull
+            : memory >= MemoryLevel.Tight || interval < shortest ? shortest
             : interval > LongestInterval ? LongestInterval
             : interval;
         return time.GetElapsedTime(leader.Retention.LastCollected) >= interval;
     }
 
+    /// <summary>The highest threshold that a range may have now.</summary>
+    public Timestamp AllowedIn(RangeDescriptor range) =>
+        IsHeld(range.Keyspace) ? Timestamp.Zero : clock.Now().Add(-KeyspaceOf(range).Retention);
+
     /// <returns>The threshold in force.</returns>
     public async Task<Timestamp> CollectAsync(RangeLeader leader)
     {
-        var inForce = await leader.Retention.RaiseThresholdAsync(
-            IsHeld(leader.Descriptor.Keyspace) ? Timestamp.Zero : clock.Now().Add(-KeyspaceOf(leader).Retention)
-        );
+        var inForce = await leader.Retention.RaiseThresholdAsync(AllowedIn(leader.Descriptor));
         await SweepAsync(leader.Replica);
         return inForce;
     }
@@ -63,6 +78,6 @@ internal sealed class GarbageCollection(MetaCache meta, HybridLogicalClock clock
     /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>
     private bool IsHeld(string keyspace) => meta.Current?.RunningJob?.Job.Keyspaces.Contains(keyspace) ?? false;
 
-    private KeyspaceDescriptor KeyspaceOf(RangeLeader leader) =>
-        meta.Current?.FindKeyspace(leader.Descriptor.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;
+    private KeyspaceDescriptor KeyspaceOf(RangeDescriptor range) =>
+        meta.Current?.FindKeyspace(range.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;
 }

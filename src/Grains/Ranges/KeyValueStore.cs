@@ -68,7 +68,7 @@ internal sealed class KeyValueStore(
                 );
             }
 
-            if (result.Failure is not { Retryable: true, Code: not ErrorCode.Overloaded })
+            if (result.Failure is not { Retryable: true, Code: not (ErrorCode.Overloaded or ErrorCode.MemoryFull) })
                 return fence.Confirm(
                     attempts.Settle(result, out attempts)
                         ?? await SendAsync(keyspace, write, options, attempts, view, budget, cancellationToken)
@@ -110,7 +110,11 @@ internal sealed class KeyValueStore(
         CancellationToken cancellationToken
     )
     {
-        return Seen(await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken));
+        return Seen(
+            await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken, snapshot =>
+                [RangeOf(snapshot, keyspace, write.Key)]
+            )
+        );
 
         ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts sent)
         {
@@ -202,7 +206,8 @@ internal sealed class KeyValueStore(
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
-            cancellationToken
+            cancellationToken,
+            snapshot => [RangeOf(snapshot, keyspace, key)]
         );
 
         RangeRead RequestOf(RangeDescriptor range, ReadOnlyMemory<byte> key) =>
@@ -226,7 +231,9 @@ internal sealed class KeyValueStore(
     {
         return KeyLimits.Check(key) is { } invalid
             ? new(HistoryResult.Failed(invalid))
-            : calls.RunAsync(ReadAsync, isWrite: false, waitsForLeader: true, timeout, cancellationToken);
+            : calls.RunAsync(ReadAsync, isWrite: false, waitsForLeader: true, timeout, cancellationToken, snapshot =>
+                [RangeOf(snapshot, keyspace, key)]
+            );
 
         async ValueTask<HistoryResult> ReadAsync(MetaSnapshot snapshot)
         {
@@ -273,7 +280,8 @@ internal sealed class KeyValueStore(
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
-            cancellationToken
+            cancellationToken,
+            snapshot => snapshot.FindActive(keyspace)?.Ranges ?? []
         );
     }
 
@@ -351,6 +359,9 @@ internal sealed class KeyValueStore(
         range = map.Find(routingKey.Span);
         return null;
     }
+
+    private static RangeDescriptor? RangeOf(MetaSnapshot snapshot, string keyspace, ReadOnlyMemory<byte> key) =>
+        Route(snapshot, keyspace, key, out var range, out _) is null ? range : null;
 
     private static Failure? FamilyFailure(KeyspaceMap map) =>
         map.Keyspace.Family == KeyspaceFamily.Strong

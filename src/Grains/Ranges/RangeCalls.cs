@@ -31,6 +31,9 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// </summary>
     private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Most requests that fail for a moment only wait for an election. They cost no reports.</summary>
+    private static readonly TimeSpan ExplainAfter = TimeSpan.FromMilliseconds(400);
+
     /// <summary>The leader of a range, by the way that is best now. Within an attempt.</summary>
     /// <exception cref="GrainDbException">
     /// Nothing can be asked at this moment; another attempt may find somebody.
@@ -42,11 +45,13 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// <param name="attempt">Finds its route anew each time, and gives the request the id of the attempts.</param>
     /// <param name="budget">Of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
+    /// <param name="needs">As for <see cref="RunAsync"/>.</param>
     public async ValueTask<WriteResult> WriteAsync(
         WriteAttempts attempts,
         Func<MetaSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt,
         TimeBudget budget,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
     )
     {
         for (var failed = 1; ; failed++)
@@ -61,7 +66,8 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 isWrite: true,
                 waitsForLeader: true,
                 budget.Left,
-                cancellationToken
+                cancellationToken,
+                needs
             );
             if (attempts.Settle(result, out attempts) is { } settled)
                 return settled;
@@ -74,12 +80,16 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// <param name="waitsForLeader">Whether a failure that a new leader would mend is worth another attempt.</param>
     /// <param name="timeout">Budget of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
+    /// <param name="needs">
+    /// The ranges that the operation needs. If one has lost its majority, the failure names the lost replicas.
+    /// </param>
     public async ValueTask<TResult> RunAsync<TResult>(
         Func<MetaSnapshot, ValueTask<TResult>> attempt,
         bool isWrite,
         bool waitsForLeader,
         TimeSpan timeout,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
     )
         where TResult : IFailable<TResult>?
     {
@@ -135,6 +145,9 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 nobody = exception is PlacementUnavailableException { IsElsewhere: false };
             }
 
+            if (budget.IsOver || budget.Elapsed >= ExplainAfter)
+                failure = Explain(failure, needs);
+
             // Only what certainly did not happen is tried again, and only while there is time for it. That a node is
             // down is known soon, and a caller who waits for its return helps nobody.
             if (!IsWorthAnother(failure, waitsForLeader))
@@ -179,6 +192,21 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
             );
         }
     }
+
+    private Failure Explain(Failure failure, Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs) =>
+        failure.Code is ErrorCode.Unavailable or ErrorCode.RangeMoved or ErrorCode.OutcomeUnknown
+        && meta.Current is { } snapshot
+        && needs
+            ?.Invoke(snapshot)
+            .OfType<RangeDescriptor>()
+            .Select(range => routes.WhyNoMajority(range, isNew: snapshot.FindSplitInto(range.Id) is not null))
+            .FirstOrDefault(found => found is not null)
+            is { } loss
+            ? failure with
+            {
+                Detail = $"{failure.Detail}; {loss}",
+            }
+            : failure;
 
     private static bool IsWorthAnother(Failure failure, bool waitsForLeader) =>
         failure.Outcome == Outcome.NotApplied

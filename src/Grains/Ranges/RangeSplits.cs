@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -14,16 +15,18 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Splits ranges that are led here: (1) a row of the meta range names the new range; (2) each node with a voter makes
-/// an unfilled replica of it; (3) the leader logs the split, and leads no more; (4) both ranges get their rows, and are
-/// led again. Each node fills its new replica by itself (<see cref="SplitFilling"/>). If the leader dies, the next one
-/// goes on from the row and the log.
+/// Splits ranges that are led here: (1) a row of the meta range names the new range; (2) each node with a replica
+/// makes an unfilled one of it, if it has the room; (3) the leader logs the split, and leads no more; (4) both ranges
+/// get their rows, and are led again. Each node fills its new replica by itself (<see cref="SplitFilling"/>). If the
+/// leader dies, the next one goes on from the row and the log.
 /// </summary>
 internal sealed class RangeSplits(
     NodeOptions node,
+    ReplicationOptions options,
     MetaCache meta,
     MetaRequests requests,
     SplitCatalog catalog,
+    CopyRoom room,
     LiveNodes live,
     LeaderHandover handover,
     IGrainFactory grains,
@@ -56,7 +59,9 @@ internal sealed class RangeSplits(
             {
                 var snapshot = await requests.RefreshAsync(cancellationToken);
                 var range = Check(snapshot, leader, key);
-                var split = SplitRow.Plan(snapshot, range, key, leader.Configuration.Voters, leader.Epoch);
+                var split = SplitRow.Plan(snapshot, range, key, leader.Configuration.Voters, leader.Epoch, name =>
+                    live.Find(name) is not null
+                );
                 var changed = snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + 1 };
                 if (
                     await requests.TryChangeAsync(
@@ -211,12 +216,17 @@ internal sealed class RangeSplits(
     }
 
     /// <summary>
-    /// All voters must be there and have everything: then each of them soon fills the new replica beside it.
+    /// All voters must be there, have everything, and have room: then each of them soon fills the new replica beside
+    /// it. After the record there is no way back.
     /// </summary>
     private async Task PrepareAsync(RangeLeader leader, SplitRow split, CancellationToken cancellationToken)
     {
         var snapshot = meta.Current!;
         var voters = new RangeConfiguration(split.New.Replicas, []);
+
+        // Even an empty part needs files.
+        var bytes = await Task.Run(() => leader.Replica.MeasureCopy(split.New.Start, end: null), cancellationToken);
+        var request = new RoomRequest(split.New.Id, Math.Max(1, bytes), Waiting: split.Range);
         foreach (var replica in split.New.Replicas)
         {
             if (live.Find(replica.Node) is null || snapshot.FindNode(replica.Node) is not { } row)
@@ -233,9 +243,7 @@ internal sealed class RangeSplits(
                 $"node {replica.Node} does not answer; a range is split when all its replicas are there"
             );
             if (
-                await grains
-                    .GetGrain<INodeGrain>(replica.Node)
-                    .CreateReplicasAsync(creation)
+                await CreateAsync(replica.Node, request, creation)
                     .WaitAsync(CatchUpPatience, time, cancellationToken)
                     .OrThrowAsync(silent) is
                 { } refused
@@ -243,6 +251,9 @@ internal sealed class RangeSplits(
                 throw new GrainDbException(refused);
         }
 
+        await Task.WhenAll(
+            (split.New.Readers ?? []).Select(reader => CreateReaderAsync(reader, request, cancellationToken))
+        );
         var budget = new TimeBudget(time, CatchUpPatience);
         while (
             !leader.Configuration.Voters.All(voter =>
@@ -254,6 +265,29 @@ internal sealed class RangeSplits(
                 throw Failed(ErrorCode.Unavailable, $"not all replicas of range {leader.Range} are up to date");
         }
     }
+
+    /// <summary>
+    /// Only a refusal ends the split. A reader that is not created counts as lost, and the leader of the new range
+    /// replaces it. The old reader keeps the keys until then.
+    /// </summary>
+    private async Task CreateReaderAsync(
+        ReplicaDescriptor reader,
+        RoomRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        if (live.Find(reader.Node) is null || meta.Current!.FindNode(reader.Node) is not { } row)
+            return;
+        var planned = new PlannedReplica(request.Range, reader.Id, RangeConfiguration.Unknown) { IsUnfilled = true };
+        var creating = CreateAsync(reader.Node, request, new ReplicaCreation(row.Incarnation, [planned]));
+        creating.Ignore();
+        await Task.WhenAny(creating, Task.Delay(options.ReaderPatience, time, cancellationToken));
+        if (creating.IsCompletedSuccessfully && await creating is { } refused)
+            throw new GrainDbException(refused);
+    }
+
+    private async Task<Failure?> CreateAsync(string name, RoomRequest request, ReplicaCreation creation) =>
+        await room.ReserveAsync(name, request) ?? await grains.GetGrain<INodeGrain>(name).CreateReplicasAsync(creation);
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 }

@@ -74,6 +74,13 @@ internal sealed class ReplicaGrain(
 
     public async Task<SnapshotAnswer> ReceiveSnapshotAsync(SnapshotChunk chunk)
     {
+        // A snapshot would replace the keys that a reader keeps for a range that was split off.
+        if (
+            meta.Current is { } view
+            && view.FindDependents(chunk.Replica).Any()
+            && meta.Find(_range)?.ReaderOn(node.Name) is not null
+        )
+            return new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero);
         var (acceptor, isLost) = await host.FindAsync(_range, chunk.Replica, byLeader: true);
         return acceptor is null
             ? new SnapshotAnswer(isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable, 0, Epoch.Zero)
@@ -118,7 +125,11 @@ internal sealed class ReplicaGrain(
 
         // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no
         // leader can serve them.
-        if (live.FindCutOff(descriptor) is not null && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied))
+        if (
+            live.FindCutOff(descriptor) is not null
+            && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)
+            && acceptor.Replica.ReserveLoad() is null
+        )
             await Task.Run(acceptor.Load);
         var keyspace = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace;
         var partitioning = keyspace?.Partitioning ?? KeyspacePartitioning.Range;

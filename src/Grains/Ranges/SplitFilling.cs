@@ -1,3 +1,4 @@
+using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -10,12 +11,14 @@ namespace GrainDb.Grains.Ranges;
 
 /// <summary>
 /// Gives this node's replicas of new ranges their data: as soon as the replica of the old range has applied a split,
-/// the one of the new range is filled from it. When the new range is led, the old replica removes what left. After a
-/// crash the record is applied again, and with it this begins again.
+/// the one of the new range is filled from it. When the new range is led, the old replica removes what left; a
+/// reader only when no range names it as an earlier copy. After a crash the record is applied again, and with it this
+/// begins again.
 /// </summary>
 internal sealed class SplitFilling(
     NodeOptions node,
     NodeStorage storage,
+    IncomingCopies copies,
     ReplicaHost host,
     MetaCache meta,
     IGrainFactory grains,
@@ -28,6 +31,19 @@ internal sealed class SplitFilling(
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
 
     protected override ILogger Logger => logger;
+
+    /// <summary>
+    /// Whether a replica may remove the upper part: the new range is led, or gone again, and no range needs the keys
+    /// there. A view from before the split does not know. A replica whose range was failed over must list the lost
+    /// writes of both parts.
+    /// </summary>
+    public static bool MayRemove(MetaSnapshot snapshot, RangeId range, Guid replica, SplitCodec.Head split) =>
+        split.Right.Value < snapshot.Catalog.NextRangeId
+        && snapshot.FindSplit(range)?.New.Id != split.Right
+        && snapshot.FindSuccession(range) is null
+        && !snapshot
+            .FindDependents(replica)
+            .Any(dependent => dependent.End is null || split.Key.Span.SequenceCompareTo(dependent.End) < 0);
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -68,7 +84,11 @@ internal sealed class SplitFilling(
 
             // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that,
             // and the old replica needs its checkpoints.
-            if (IsLed(range, split) && await Task.Run(() => old.TryFinish(split), CancellationToken.None))
+            if (
+                meta.Current is { } snapshot
+                && MayRemove(snapshot, range, old.Options.Incarnation, split.Head)
+                && await Task.Run(() => old.TryFinish(split), CancellationToken.None)
+            )
                 continue;
             await Task.Delay(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -79,17 +99,16 @@ internal sealed class SplitFilling(
     {
         // The replica may have moved on since, when the record is applied again after a restart.
         var right = split.Head.Right;
-        if (
-            Array.Find(split.Head.Voters.Voters, voter => voter.Node == node.Name) is not { } planned
-            || storage.FindReplica(right)?.Id != planned.Id
-        )
-            return true;
-        var (replica, isLost) = await host.FindAsync(right, planned.Id, byLeader: false);
+        var voter = Array.Find(split.Head.Voters.Voters, each => each.Node == node.Name);
+        if (storage.FindReplica(right) is not { IsUnfilled: true } entry || (voter is not null && voter.Id != entry.Id))
+            return true; // a reader may still be created
+        var (replica, isLost) = await host.FindAsync(right, entry.Id, byLeader: false);
         if (replica is not { IsUnfilled: true })
             return replica is not null || isLost;
         var started = time.GetTimestamp();
         if (!await Task.Run(() => replica.TryFill(old, split, stopping), stopping))
             return false;
+        copies.Finish(right);
         SplitFillingLog.Filled(
             logger,
             right,
@@ -100,12 +119,6 @@ internal sealed class SplitFilling(
         grains.GetGrain<IKeyRangeGrain>(right.Value).WakeAsync().Ignore();
         return true;
     }
-
-    /// <summary>Whether the new range is led, or gone again. A view from before the split does not know.</summary>
-    private bool IsLed(RangeId range, RangeSplit split) =>
-        meta.Current is { } snapshot
-        && split.Head.Right.Value < snapshot.Catalog.NextRangeId
-        && snapshot.FindSplit(range)?.New.Id != split.Head.Right;
 }
 
 /// <summary>Log messages of splits: event ids 2400–2499.</summary>

@@ -56,6 +56,13 @@ internal static partial class EventualHostLog
     )]
     public static partial void HintsLost(ILogger logger, string reason);
 
+    [LoggerMessage(
+        2119,
+        LogLevel.Warning,
+        "dropped {Count} hints that waited too long; their replicas are compared as a whole when they return"
+    )]
+    public static partial void HintsExpired(ILogger logger, int count);
+
     [LoggerMessage(2108, LogLevel.Error, "this node cannot store hints: {Reason}")]
     public static partial void HintsBroken(ILogger logger, string reason);
 
@@ -78,6 +85,22 @@ internal static partial class EventualHostLog
 
     [LoggerMessage(2114, LogLevel.Warning, "replicas that left this node are not deleted yet: {Reason}")]
     public static partial void NotDeleted(ILogger logger, string reason);
+
+    [LoggerMessage(
+        2115,
+        LogLevel.Warning,
+        "partition {Partition} of keyspace '{Keyspace}': the other replicas refuse {Keys} keys of this node's former "
+            + "replica as too old. They were deleted since, or only that replica has them. Its files stay in {Path}"
+    )]
+    public static partial void SetAside(ILogger logger, RangeId partition, string keyspace, int keys, string path);
+
+    [LoggerMessage(
+        2116,
+        LogLevel.Warning,
+        "partition {Partition} of keyspace '{Keyspace}' has no other data, and continues from this node's former "
+            + "replica {Replica}. What was written or deleted since is only in the data directories used meanwhile"
+    )]
+    public static partial void Reinstated(ILogger logger, RangeId partition, string keyspace, Guid replica);
 
     [LoggerMessage(2112, LogLevel.Warning, "lost replicas of this node are not replaced yet: {Reason}")]
     public static partial void NotReplaced(ILogger logger, string reason);

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
@@ -18,9 +19,19 @@ internal sealed class EventualHost(
     ILogger<EventualHost> logger
 ) : FamilyHost<EventualSlot>(storage, time)
 {
+    /// <summary>Replicas whose checkpoints are below this part of the memory budget are loaded side by side.</summary>
+    private const int NegligiblePart = 1024;
+
     /// <summary>Runs a flush.</summary>
     public static readonly Action<Action> OnThreadPool = static work =>
         ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
+
+    /// <summary>How long a request waits until the node has unloaded idle ranges for its replica.</summary>
+    private static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan RoomRound = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _largeLoad = new();
 
     /// <summary>The id of this node's replica, if it has one that is eventual.</summary>
     public Guid? IdOf(RangeId partition) =>
@@ -48,6 +59,9 @@ internal sealed class EventualHost(
     /// <summary>The replica where it is in memory; for what must not keep it there.</summary>
     public EventualReplica? FindOpen(RangeId partition) => FindSlot(partition)?.Replica;
 
+    /// <summary>Whether the replica stays on disk because the node has no memory for it.</summary>
+    public bool LacksRoom(RangeId partition) => FindSlot(partition) is { LacksRoom: true };
+
     /// <summary>
     /// How long ago the replica in memory that has waited longest agreed with all others; zero when none waits.
     /// </summary>
@@ -73,8 +87,36 @@ internal sealed class EventualHost(
     protected override void OpenFiles(EventualSlot slot)
     {
         slot.Touch();
-        slot.Replica = Storage.OpenEventualReplica(slot.Range, OnThreadPool);
+        var bytes = Storage.CheckpointBytes(slot.Range);
+
+        // Small keys take several times the bytes of their checkpoint. One load must be counted before the next asks.
+        if (bytes > Storage.Memory.BudgetBytes / NegligiblePart)
+        {
+            lock (_largeLoad)
+                Load(slot, bytes);
+        }
+        else
+        {
+            Load(slot, bytes);
+        }
+
         slot.FirstOpened ??= Time.GetUtcNow();
+    }
+
+    private void Load(EventualSlot slot, long bytes)
+    {
+        var loading = new MemoryAccount(Storage.Memory, MemoryPart.Eventual);
+        slot.LacksRoom = !loading.TryReserve(bytes);
+        if (slot.LacksRoom)
+            throw new IOException(Storage.Memory.DescribeNoRoom(bytes)); // so its life takes it for passing
+        try
+        {
+            slot.Replica = Storage.OpenEventualReplica(slot.Range, OnThreadPool);
+        }
+        finally
+        {
+            loading.Close();
+        }
     }
 
     protected override Task EndServiceAsync(EventualSlot slot) =>
@@ -85,11 +127,15 @@ internal sealed class EventualHost(
 
     private async ValueTask<EventualReplica?> OpenAsync(EventualSlot slot, Guid replica)
     {
-        using (await slot.EnterAsync())
+        var budget = new TimeBudget(Time, RoomTimeout);
+        do
         {
-            if (!slot.Life.IsRetired)
-                await UseAsync(slot, byLeader: false);
-        }
+            using (await slot.EnterAsync())
+            {
+                if (!slot.Life.IsRetired)
+                    await UseAsync(slot, byLeader: false);
+            }
+        } while (slot.LacksRoom && await budget.TryPauseAsync(RoomRound, CancellationToken.None));
 
         return slot is { Replica: { } open, Life.BrokenReason: null } && open.Id == replica ? open : null;
     }

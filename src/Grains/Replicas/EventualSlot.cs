@@ -16,6 +16,9 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
     /// <summary>In memory; null when it is not.</summary>
     public volatile EventualReplica? Replica;
 
+    /// <summary>Whether the last attempt to open the replica found no memory for it.</summary>
+    public volatile bool LacksRoom;
+
     public override ILoggedReplica? Logged => Replica;
 
     /// <summary>

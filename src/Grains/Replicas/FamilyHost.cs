@@ -76,6 +76,10 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         return kept;
     }
 
+    /// <summary>Removes a replica of an eventual partition, but keeps its files.</summary>
+    public Task SetAsideAsync(RangeId range, Guid replica) =>
+        RemoveAsync(range, () => storage.TrySetAside(range, replica));
+
     public Task ForgetRangeAsync(RangeId range)
     {
         SlotOf(range).Life.Retire();
@@ -143,7 +147,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         await slot.Checkpoints!.CloseAsync();
         if (replica.BrokenReason is { } reason)
             slot.Break(replica, reason); // a log that failed is not forgotten with its memory
-        else if (checkpoint && replica.HasChanges)
+        else if (checkpoint && (replica.HasChanges || replica.ShouldCheckpoint()))
             await Task.Run(() => WriteCheckpoint(slot, pace: null, cancellationToken), CancellationToken.None);
         await slot.CloseAsync();
         slot.Life.Closed();

@@ -84,6 +84,13 @@ internal sealed class LeaderRoutes(
             }
             : null;
 
+    /// <summary>
+    /// Which voters a range lacks for a majority; null if none is known to. It waits for no report, but asks for new
+    /// ones, so a later call may know more.
+    /// </summary>
+    public string? WhyNoMajority(RangeDescriptor range, bool isNew) =>
+        LostMajority.Explain(range, isNew, search.FactsOf);
+
     /// <summary>The leader on a given node. It may not lead.</summary>
     public IRangeLeaderGrain On(RangeId range, string name) => (IRangeLeaderGrain)To(range, name).Grain;
 

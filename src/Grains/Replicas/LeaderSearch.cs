@@ -20,6 +20,12 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
     /// </summary>
     private static readonly TimeSpan Freshness = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>
+    /// The same two times for reports that only explain a failure. Clients may repeat such requests for hours.
+    /// </summary>
+    private static readonly TimeSpan PauseForFacts = TimeSpan.FromSeconds(1),
+        FreshnessOfFacts = TimeSpan.FromSeconds(15);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Report> _reports = new(StringComparer.Ordinal);
 
@@ -28,6 +34,10 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
 
     /// <summary>Whether a node has answered a moment ago.</summary>
     public bool Answers(string node) => ReportOf(node) is not null;
+
+    /// <summary>What a node has reported lately.</summary>
+    public NodeFacts FactsOf(string node) =>
+        live.Find(node) is null ? NodeFacts.Down : new(null, ReportOf(node, PauseForFacts, FreshnessOfFacts));
 
     /// <summary>Tells what the nodes of a range have reported a moment ago.</summary>
     /// <param name="range">The range.</param>
@@ -56,7 +66,9 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
         );
     }
 
-    private Dictionary<RangeId, ReplicaReport>? ReportOf(string node)
+    private Dictionary<RangeId, ReplicaReport>? ReportOf(string node) => ReportOf(node, Pause, Freshness);
+
+    private Dictionary<RangeId, ReplicaReport>? ReportOf(string node, TimeSpan pause, TimeSpan freshness)
     {
         if (live.Find(node) is null)
             return null;
@@ -66,12 +78,12 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
         lock (_gate)
         {
             age = _reports.TryGetValue(node, out report) ? time.GetElapsedTime(report.Arrived) : TimeSpan.MaxValue;
-            asks = age >= Pause && _asked.Add(node);
+            asks = age >= pause && _asked.Add(node);
         }
 
         if (asks)
             AskAsync(node).Ignore();
-        return age < Freshness ? report!.Replicas : null;
+        return age < freshness ? report!.Replicas : null;
     }
 
     private async Task AskAsync(string node)

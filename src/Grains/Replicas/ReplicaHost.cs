@@ -26,6 +26,7 @@ internal sealed class ReplicaHost(
     StateLoading loading,
     ReplicationOptions options,
     ITransactionRecovery recovery,
+    RecordFormats formats,
     TimeProvider time,
     ILogger<ReplicaHost> logger
 ) : FamilyHost<ReplicaSlot>(storage, time)
@@ -258,6 +259,10 @@ internal sealed class ReplicaHost(
                 Time,
                 recovery
             )
+            {
+                Idempotency = node.Idempotency,
+                LogsStampTerms = formats.LogsStampTerms,
+            }
         );
         slot.Activation = activation;
         slot.Leader = leader; // from now on it gets its ticks

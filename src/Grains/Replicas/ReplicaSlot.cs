@@ -87,6 +87,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         var replica = acceptor.Replica;
         var figures = replica.GetFigures();
         var leader = Leader is { IsStopped: false } serving ? serving : null;
+        var isPaused = leader is null && acceptor.IsPaused;
         var heat = leader?.Heat;
         var epoch = leader?.Epoch;
         var followers =
@@ -98,14 +99,16 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
                 WalStatus.Broken => ReplicaState.Broken,
                 WalStatus.DiskFull when isDiskFull => ReplicaState.ReadOnly,
                 _ when acceptor.IsRecovering => ReplicaState.Recovering,
+                _ when isPaused => ReplicaState.ReadOnly,
                 _ => ReplicaState.Member,
             },
             Role = leader is null ? ReplicaRole.Follower : ReplicaRole.Leader,
             Epoch = epoch ?? replica.Promise.PromisedEpoch,
             Lsn = figures.LastLsn,
-            Detail = figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusDetail,
+            Detail = (figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusDetail)
+                ?? (isPaused ? "its node has no memory to apply records" : null),
             Keys = figures.Keys,
-            Bytes = figures.PayloadBytes,
+            Bytes = figures.PayloadBytes + figures.Idempotency.Bytes,
             Rate = leader?.RequestsPerSecond ?? 0,
             GcThreshold = figures.GcThreshold,
             Applied = replica.AppliedLsn,

@@ -4,6 +4,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
@@ -12,6 +13,7 @@ namespace GrainDb.Grains.Replicas;
 /// Decides when a replica reads its state into memory. A follower promises and appends without it, so its state can
 /// wait: leaders load their own first, elections on this node go first, and replicas on other nodes of the same machine
 /// get a moment too. One follower loads at a time, so that a node that has just started still answers.
+/// A follower without room in memory waits for it.
 /// </summary>
 internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logger) : IDisposable
 {
@@ -53,6 +55,12 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
             && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)
         )
         {
+            if (slot.Range != RangeId.Meta && acceptor.Replica.ReserveLoad() is not null)
+            {
+                await Task.Delay(Patience, time); // the node unloads idle ranges meanwhile
+                continue;
+            }
+
             await _turn.WaitAsync();
             try
             {

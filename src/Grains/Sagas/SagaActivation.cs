@@ -1,8 +1,10 @@
 using System.Text.Json;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Hosting;
@@ -22,6 +24,7 @@ internal abstract class SagaActivation(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
+    MemoryGuard memory,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger logger
@@ -140,6 +143,13 @@ internal abstract class SagaActivation(
             return SagaAnswer.Failed(failure);
         if (await CatchUpAsync(budget.Left) is { } unread)
             return SagaAnswer.Failed(unread);
+
+        // The ranges of sagas refuse nothing, so that those which have begun can end.
+        if (
+            memory.RefusalFrom(MemoryLevel.Full) is { } full
+            && await ProposeAsync(SagaProposal.Look, budget.Left) is { Failure.Code: ErrorCode.SagaNotFound }
+        )
+            return SagaAnswer.Failed(full);
         var input = JsonSerializer.Deserialize<JsonElement>(start.Input.Span);
         return await ProposeAsync(
             done =>

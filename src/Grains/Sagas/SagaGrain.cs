@@ -1,4 +1,5 @@
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -21,10 +22,11 @@ internal sealed class SagaGrain(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
+    NodeStorage storage,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, calls, homes, host, time, logger)
+) : SagaActivation(log, definitions, calls, homes, storage.Memory, host, time, logger)
 {
     protected override string Id => this.GetPrimaryKeyString();
 

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.Hosting;
@@ -24,10 +25,11 @@ internal sealed class SagaStandInGrain(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
+    NodeStorage storage,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, calls, homes, host, time, logger)
+) : SagaActivation(log, definitions, calls, homes, storage.Memory, host, time, logger)
 {
     protected override string Id => field ??= StandInKey.Parse(this.GetPrimaryKeyString()).Saga;
 

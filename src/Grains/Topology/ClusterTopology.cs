@@ -1,10 +1,13 @@
+using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Grains.Topology;
@@ -21,6 +24,8 @@ internal sealed class ClusterTopology(
     NodeStorage storage,
     LiveNodes live,
     RangeSizes sizes,
+    CopyRoom room,
+    MajorityCheck majorities,
     TimeProvider time
 ) : IClusterTopology
 {
@@ -122,19 +127,19 @@ internal sealed class ClusterTopology(
     public async Task<IReadOnlyList<OperationView>> GetOperationsAsync(CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        return
-        [
-            .. snapshot
+        var refused = await FindRefusedAsync(snapshot, cancellationToken);
+        return await Task.WhenAll(
+            snapshot
                 .Operations.OrderByDescending(operation => operation.StartedAt)
-                .Select(operation => View(snapshot, operation)),
-        ];
+                .Select(operation => ViewAsync(snapshot, operation, refused, cancellationToken))
+        );
     }
 
     public async Task<OperationView?> GetOperationAsync(string id, CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
         return snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } found
-            ? View(snapshot, found)
+            ? await ViewAsync(snapshot, found, await FindRefusedAsync(snapshot, cancellationToken), cancellationToken)
             : null;
     }
 
@@ -302,9 +307,36 @@ internal sealed class ClusterTopology(
         return snapshot;
     }
 
-    private OperationView View(MetaSnapshot snapshot, OperationRow operation)
+    private async Task<ILookup<RangeId, string>?> FindRefusedAsync(
+        MetaSnapshot snapshot,
+        CancellationToken cancellationToken
+    ) =>
+        snapshot.Operations.Any(operation => operation.State == OperationState.Running)
+            ? await room.FindRefusedAsync(cancellationToken)
+            : null;
+
+    /// <summary>The view with what only the nodes can tell: whether the operation waits for a majority.</summary>
+    private async Task<OperationView> ViewAsync(
+        MetaSnapshot snapshot,
+        OperationRow operation,
+        ILookup<RangeId, string>? refused,
+        CancellationToken cancellationToken
+    )
     {
-        var shown = OperationRows.View(snapshot, operation, WhatFor(snapshot, operation));
+        var awaited = operation.State == OperationState.Running ? OperationRows.Awaited(snapshot, operation) : [];
+        return await majorities.FindLossAsync(snapshot, awaited, cancellationToken) is var (_, loss)
+            ? OperationRows.View(snapshot, operation, loss)
+            : View(snapshot, operation, refused);
+    }
+
+    /// <param name="snapshot">What is.</param>
+    /// <param name="operation">The operation.</param>
+    /// <param name="refused">Why ranges wait for room; null if the nodes were not asked.</param>
+    private OperationView View(MetaSnapshot snapshot, OperationRow operation, ILookup<RangeId, string>? refused = null)
+    {
+        var noRoom = refused?.FirstOrDefault(range => OperationRows.WaitsFor(snapshot, operation, range.Key))?.First();
+        var waitingFor = operation.EndedAt is null ? WhatFor(snapshot, operation) ?? noRoom : null;
+        var shown = OperationRows.View(snapshot, operation, waitingFor);
         return shown is { State: OperationState.Running, WaitingFor: null }
             ? shown with
             {
@@ -322,6 +354,18 @@ internal sealed class ClusterTopology(
             && RuleProgress.FindDown(snapshot, operation, name => live.Find(name) is not null) is [_, ..] needed
         )
             return $"{string.Join(", ", needed)}: down; the rules need nodes there";
+        if (
+            OperationRows
+                .Awaited(snapshot, operation)
+                .FirstOrDefault(range =>
+                    snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual }
+                    && !EventualPartitions.HasEnoughLeft(snapshot, range)
+                ) is
+            { } partition
+        )
+            return $"{string.Join(", ", partition.Nodes.Where(snapshot.Lost.Contains))}: lost, and may have the only "
+                + $"copies of writes to partition {partition.Id} of keyspace '{partition.Keyspace}'. "
+                + "Start those nodes; with empty data directories if theirs are gone";
         var moves = snapshot.Moves.Where(move => !move.IsReached).ToList();
         var down = moves
             .SelectMany(move => move.Target)
@@ -329,12 +373,14 @@ internal sealed class ClusterTopology(
             .Where(name => live.Find(name) is null)
             .Order(StringComparer.Ordinal)
             .ToList();
-        return down.Count > 0
-                ? $"{string.Join(", ", down)}: down; "
-                    + $"after {node.DeadNodeTimeout.TotalMinutes:0} minutes the ranges go elsewhere"
-            : operation.Kind == OperationKind.Decommission && moves.Count == 0
-                ? $"{operation.Node} deletes its replicas and delivers the hints that it keeps for others"
-            : null;
+        var minutes = node.DeadNodeTimeout.TotalMinutes;
+        if (down.Count > 0)
+            return $"{string.Join(", ", down)}: down; after {minutes:0} minutes the ranges go elsewhere";
+        if (operation.Kind != OperationKind.Decommission || moves.Count > 0)
+            return null;
+        return live.Find(operation.Node!) is null
+            ? $"{operation.Node}: down; after {minutes:0} minutes it is removed all the same"
+            : $"{operation.Node} deletes its replicas and delivers the hints that it keeps for others";
     }
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));

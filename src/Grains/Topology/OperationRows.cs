@@ -160,10 +160,29 @@ internal static class OperationRows
                 && snapshot.Moves.All(move => move.Operation != operation.Id || move.IsReached),
         };
 
+    /// <summary>The ranges that must change before an operation can end.</summary>
+    public static IEnumerable<RangeDescriptor> Awaited(MetaSnapshot snapshot, OperationRow operation) =>
+        snapshot
+            .Moves.Where(move => !move.IsReached && BelongsTo(operation, move))
+            .Select(move => snapshot.FindRange(move.Range))
+            .OfType<RangeDescriptor>()
+            .Concat(snapshot.Ranges.Where(range => operation.Empties && range.On(operation.Node!) is not null))
+            .Concat(RuleProgress.FindUncut(snapshot).Where(range => operation.Covers(range.Keyspace)))
+            .DistinctBy(range => range.Id);
+
     /// <summary>Whether a range counts on a node.</summary>
     public static bool Holds(MetaSnapshot snapshot, string node) =>
         snapshot.Ranges.Any(range => (range.On(node) ?? range.ReaderOn(node)) is not null)
         || snapshot.Moves.Any(move => (move.Incoming ?? []).Any(replica => replica.Node == node));
+
+    /// <summary>Whether an operation may need a split or a new replica of a range.</summary>
+    public static bool WaitsFor(MetaSnapshot snapshot, OperationRow operation, RangeId id) =>
+        snapshot.FindRange(id) is { } range
+        && (
+            operation.Covers(range.Keyspace)
+            || (operation.Empties && range.ReaderOn(operation.Node!) is not null)
+            || (snapshot.FindMove(id) is { IsReached: false } move && BelongsTo(operation, move))
+        );
 
     /// <summary>Whether an operation that runs still shows the move.</summary>
     public static bool IsShown(MetaSnapshot snapshot, MoveRow move) =>

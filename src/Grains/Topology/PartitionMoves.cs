@@ -2,6 +2,7 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -18,7 +19,13 @@ namespace GrainDb.Grains.Topology;
 /// step follows from the rows and from what the nodes report, so whoever does the next one does not matter. Why this
 /// loses nothing: docs/protocols/eventual.md.
 /// </summary>
-internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFactory grains, TimeProvider time)
+internal sealed class PartitionMoves(
+    MetaCache meta,
+    LiveNodes live,
+    CopyRoom room,
+    IGrainFactory grains,
+    TimeProvider time
+)
 {
     /// <summary>
     /// Partitions that have old and new replicas at a time: each of them costs its clients the work of both.
@@ -42,7 +49,14 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
 
         // The rows are read after the reports: a replica that reported itself complete stays complete.
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        var changes = Next(snapshot, reports, name => live.Find(name) is not null).ToList();
+
+        // No partition begins to move to a node without room. Others take their turn.
+        var full = new HashSet<string>(StringComparer.Ordinal);
+        List<MetaChange> changes;
+        do
+        {
+            changes = [.. Next(snapshot, reports, name => live.Find(name) is not null && !full.Contains(name))];
+        } while (await FindFullAsync(snapshot, changes) is { } node && full.Add(node));
         if (changes.Count > 0)
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken);
     }
@@ -172,6 +186,34 @@ internal sealed class PartitionMoves(MetaCache meta, LiveNodes live, IGrainFacto
 
         bool IsComplete(ReplicaDescriptor replica) =>
             reports.GetValueOrDefault(replica.Id) is { Eventual: { IsJoined: true, NeedsRepair: false } };
+    }
+
+    /// <summary>Reserves room for the moves that would begin.</summary>
+    /// <returns>The first node that has none, or does not answer; null if there is no such node.</returns>
+    private async Task<string?> FindFullAsync(MetaSnapshot snapshot, List<MetaChange> changes)
+    {
+        var beginning = changes
+            .Where(change => change.Key.StartsWith(MetaRows.MovePrefix, StringComparison.Ordinal))
+            .Select(change => MetaRows.Decode<MoveRow>(change.Row))
+            .Where(move => move.Incoming is not null && snapshot.FindMove(move.Range)!.Incoming is null);
+        foreach (var move in beginning)
+        {
+            foreach (var name in move.Target.Except(snapshot.FindRange(move.Range)!.Nodes, StringComparer.Ordinal))
+            {
+                try
+                {
+                    var request = new RoomRequest(move.Range, move.Bytes ?? 0, Waiting: move.Range);
+                    if (await room.ReserveAsync(name, request).WaitAsync(ReportPatience, time) is not null)
+                        return name;
+                }
+                catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+                {
+                    return name;
+                }
+            }
+        }
+
+        return null;
     }
 
     private static List<(MoveRow Move, RangeDescriptor Range)> FindMoving(MetaSnapshot snapshot) =>

@@ -108,6 +108,10 @@ internal static class RuleProgress
         (range.Readers ?? []).All(reader =>
             rule.Readers.Contains(snapshot.RegionOf(reader.Node), StringComparer.Ordinal)
         )
+        && (range.EarlierCopies ?? []).All(copy =>
+            snapshot.IsGone(copy.Replica.Node)
+            || rule.Readers.Contains(snapshot.RegionOf(copy.Replica.Node), StringComparer.Ordinal)
+        )
         && rule.Readers.All(region =>
             range.AllReplicas.Any(replica => snapshot.RegionOf(replica.Node) == region)
             || (snapshot.Rings.GetValueOrDefault(region)?.Nodes ?? []).All(node => snapshot.Lost.Contains(node.Name))

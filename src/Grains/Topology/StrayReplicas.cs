@@ -44,7 +44,7 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
         await meta.TryChangeAsync(
             snapshot,
             snapshot.Catalog,
-            due.Select(stray => MetaChange.Put(MetaRows.MoveKey(stray.Range.Id), Leave(snapshot, stray))),
+            due.Select(stray => snapshot.Leave(stray.Range, stray.Replica)),
             cancellationToken
         );
     }
@@ -68,11 +68,4 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
                     && !(move?.Leaving ?? []).Contains(stray.Replica)
                 ),
         ];
-
-    private static MoveRow Leave(MetaSnapshot snapshot, (RangeDescriptor Range, ReplicaDescriptor Replica) stray)
-    {
-        var move = snapshot.FindMove(stray.Range.Id)
-            ?? new MoveRow(stray.Range.Id, Operation: "", [.. stray.Range.Nodes]) { IsReached = true };
-        return move with { Leaving = [.. move.Leaving ?? [], stray.Replica] };
-    }
 }

@@ -66,7 +66,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
     )
     {
         var budget = new TimeBudget(time, timeout);
-        var id = context.NewId();
+        var id = context.NewId(context.Clock.Now(), request.Owner);
         RangeId? uncertain = null;
         TransactResult? refused = null;
         for (var failed = 1; ; failed++)
@@ -89,8 +89,11 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
                 isWrite: request.Writes.Count > 0,
                 waitsForLeader: true,
                 budget.Left,
-                cancellationToken
+                cancellationToken,
+                _ => [route?.Range]
             );
+            if (result.Failure is { Outcome: Outcome.Applied })
+                return result;
             if (route is null && result.Failure is null && uncertain is null)
                 return null;
             if (route is null && uncertain is { } divided)
@@ -126,7 +129,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
             else if (uncertain is null && failure!.Code == ErrorCode.TransactionExpired)
                 // The range's timestamps are far ahead, as after all clocks were: this node's soon follow, and nothing
                 // was applied.
-                id = context.NewId();
+                id = context.NewId(context.Clock.Now(), request.Owner);
             else if (uncertain is null && !IsWorthAnother(failure!))
                 return TransactResult.Failed(failure!);
             else if (uncertain is { } cutOff && context.UnreachableRegionOf(cutOff) is { } region)

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 
@@ -7,10 +9,12 @@ namespace GrainDb.Grains.Transactions;
 /// <summary>
 /// Counts the interactive transactions that are open on this node, and knows those whose grains are here.
 /// </summary>
-internal sealed class OpenTransactions
+internal sealed class OpenTransactions(StorageOptions options)
 {
     private readonly ConcurrentDictionary<TransactionId, bool> _here = new();
     private int _count;
+
+    public WriteRoom Room { get; } = new(options.TransitBytes);
 
     public int Count => Volatile.Read(ref _count);
 

@@ -1,13 +1,14 @@
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Ranges;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
 /// Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces
-/// too.
+/// too. Their ids are signed, because a client gets one with an unknown outcome, and asks for it.
 /// </summary>
 internal class SystemTransactions(CoordinatorContext context, MetaCache meta, RangeCalls calls, TimeProvider time)
 {
@@ -18,5 +19,5 @@ internal class SystemTransactions(CoordinatorContext context, MetaCache meta, Ra
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => _runs.RunAsync(request, timeout, cancellationToken);
+    ) => _runs.RunAsync(request with { Owner = TransactionOwner.Internal }, timeout, cancellationToken);
 }

@@ -33,8 +33,10 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         NoteEnd(isOver: true);
-        if (_transaction is not null)
-            open.Forget(_transaction.Id);
+        if (_transaction is null)
+            return Task.CompletedTask;
+        _transaction.RollbackAsync(TimeSpan.Zero, CancellationToken.None).Ignore(); // gives its room back
+        open.Forget(_transaction.Id);
         return Task.CompletedTask;
     }
 
@@ -55,7 +57,7 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
         }
 
         _isOpen = true;
-        _transaction = new TransactionCoordinator(context, id, options);
+        _transaction = new TransactionCoordinator(context, id, options, open.Room);
         this.RegisterGrainTimer(
             static (self, _) => self.LookAfterAsync(),
             this,

@@ -7,6 +7,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -38,6 +39,10 @@ internal static class TransactionParts
             AnchorRank = provider.GetRequiredService<TransactionRegions>().AnchorRank,
             UnreachableRegionOf = provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf,
             WithOrigin = provider.GetRequiredService<TransactionRegions>().WithOrigin,
+            WithOwner = (id, owner) =>
+                provider.GetRequiredService<MetaCache>().Current is { } snapshot
+                    ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, node.Name, owner)
+                    : id,
             AreClocksFar = () => provider.GetRequiredService<LiveNodes>().HasFarNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
             PreparesExpiry = () =>

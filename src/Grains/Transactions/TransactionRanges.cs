@@ -180,7 +180,8 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
                 isWrite,
                 waitsForLeader: true,
                 timeout,
-                cancellationToken
+                cancellationToken,
+                snapshot => [route(snapshot)]
             );
 
     private static Failure NoRange =>

@@ -16,7 +16,8 @@ namespace GrainDb.Grains.Transactions;
 /// committed it, or one that was told of the decision. That nobody knows anything is an answer only when every range
 /// was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the
 /// coordinator is lost, once every range was made to take nothing of the transaction any more
-/// (docs/protocols/transactions.md, "Giving up").
+/// (docs/protocols/transactions.md, "Giving up"). "Every range" means those within the caller's
+/// <see cref="SearchReach"/>.
 /// </summary>
 internal sealed class TransactionSearch(
     MetaCache meta,
@@ -62,13 +63,14 @@ internal sealed class TransactionSearch(
 
     public async Task<TransactionView?> FindAsync(
         TransactionId transaction,
+        string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         var budget = new TimeBudget(time, timeout);
         if (!MayHaveBegun(transaction))
-            return await FindDecisionAsync(transaction, timeout, cancellationToken);
+            return await FindDecisionAsync(transaction, apiKeyId, timeout, cancellationToken);
         var (hasAnswered, known, _) = await AskCoordinatorAsync(
             transaction,
             timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience,
@@ -76,11 +78,13 @@ internal sealed class TransactionSearch(
         );
         if (known is not null && known.Status != TransactionStatus.Unknown)
             return known;
-        var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
+        if (SearchReach.Of(meta.Current, transaction, apiKeyId) is not { } reach)
+            return known;
+        var found = await FindDecisionAsync(transaction, reach, budget.Left, cancellationToken);
         var isLost =
             hasAnswered && known is null && clock.Now() > transaction.Began.Add(TransactionLimits.PrepareTimeout);
-        return isLost && found?.Status == TransactionStatus.Unknown
-            ? await GiveUpAsync(transaction, budget.Left, cancellationToken)
+        return isLost && reach.IsOwner && found?.Status == TransactionStatus.Unknown
+            ? await GiveUpAsync(transaction, reach, budget.Left, cancellationToken)
             : found;
     }
 
@@ -91,16 +95,19 @@ internal sealed class TransactionSearch(
     /// </summary>
     public async Task<TransactionView?> FindLostAsync(
         TransactionId transaction,
+        string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
+        if (SearchReach.Of(meta.Current, transaction, apiKeyId) is not { IsOwner: true } reach)
+            return null;
         var budget = new TimeBudget(time, timeout);
         while (true)
         {
-            var found = await FindDecisionAsync(transaction, budget.Left, cancellationToken);
+            var found = await FindDecisionAsync(transaction, reach, budget.Left, cancellationToken);
             if (found?.Status == TransactionStatus.Unknown && clock.Now() <= TransactionDeadline.Of(transaction))
-                found = await GiveUpAsync(transaction, budget.Left, cancellationToken);
+                found = await GiveUpAsync(transaction, reach, budget.Left, cancellationToken);
             if (
                 found?.Status != TransactionStatus.Unknown
                 || live.UnreachableRegions.Count > 0
@@ -143,6 +150,17 @@ internal sealed class TransactionSearch(
     /// <summary>What became of it, as the ranges know.</summary>
     public async Task<TransactionView?> FindDecisionAsync(
         TransactionId transaction,
+        string? apiKeyId,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        SearchReach.Of(meta.Current, transaction, apiKeyId) is { } reach
+            ? await FindDecisionAsync(transaction, reach, timeout, cancellationToken)
+            : null;
+
+    private async Task<TransactionView?> FindDecisionAsync(
+        TransactionId transaction,
+        SearchReach reach,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -157,6 +175,7 @@ internal sealed class TransactionSearch(
         // time there is.
         var answer = await AskRangesAsync(
             transaction,
+            reach,
             fences: false,
             all: isPastDeadline && !isForgotten,
             timeout,
@@ -170,6 +189,8 @@ internal sealed class TransactionSearch(
             return Unknown(transaction, "it has not been decided yet");
         if (isForgotten)
             return null;
+        if (!reach.IsConclusive)
+            return Unknown(transaction, "it may have committed outside the scopes of this API key");
         return answer.HasAskedAll
             ? new TransactionView(
                 transaction,
@@ -186,6 +207,7 @@ internal sealed class TransactionSearch(
     /// </summary>
     private async Task<TransactionView> GiveUpAsync(
         TransactionId transaction,
+        SearchReach reach,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -195,7 +217,14 @@ internal sealed class TransactionSearch(
             return Unknown(transaction, "its coordinator is lost, and there was no time to ask the ranges");
         try
         {
-            var answer = await AskRangesAsync(transaction, fences: true, all: true, budget.Left, cancellationToken);
+            var answer = await AskRangesAsync(
+                transaction,
+                reach,
+                fences: true,
+                all: true,
+                budget.Left,
+                cancellationToken
+            );
             if (!answer.Commit.IsZero)
                 return new TransactionView(transaction, TransactionStatus.Committed, answer.Commit, null);
             if (answer.IsAborted)
@@ -258,6 +287,7 @@ internal sealed class TransactionSearch(
     /// </summary>
     private async Task<RangeAnswers> AskRangesAsync(
         TransactionId transaction,
+        SearchReach reach,
         bool fences,
         bool all,
         TimeSpan timeout,
@@ -270,11 +300,11 @@ internal sealed class TransactionSearch(
         // When all ranges are asked, the view must be new: a keyspace may be younger than it, and a node that has just
         // started has none.
         var snapshot = !all || await meta.TryRefreshAsync(timeout / 2, cancellationToken) ? meta.Current : null;
-        var missing = RangesOf(snapshot);
+        var missing = RangesOf(snapshot, reach);
         var asked = new HashSet<RangeId>();
         while (true)
         {
-            var answers = await AskNodesAsync(transaction, fences, budget.Left, cancellationToken);
+            var answers = await AskNodesAsync(transaction, reach, fences, budget.Left, cancellationToken);
             foreach (var answer in answers)
             {
                 if (!answer.Commit.IsZero || answer.IsAborted)
@@ -284,13 +314,15 @@ internal sealed class TransactionSearch(
             }
 
             missing.ExceptWith(asked);
-            missing.IntersectWith(RangesOf(meta.Current)); // a range whose keyspace was deleted meanwhile never answers
+
+            // A range whose keyspace was deleted meanwhile never answers.
+            missing.IntersectWith(RangesOf(meta.Current, reach));
 
             // A range may have been split before it was asked, and the transaction be committed in the new one.
             if (missing.Count == 0 && all && snapshot is not null)
             {
                 snapshot = await meta.TryRefreshAsync(budget.Left, cancellationToken) ? meta.Current : null;
-                missing = RangesOf(snapshot);
+                missing = RangesOf(snapshot, reach);
                 missing.ExceptWith(asked);
             }
 
@@ -317,14 +349,14 @@ internal sealed class TransactionSearch(
     /// The ranges that may have a part of a transaction. One that is being split off may be there before the answers
     /// are.
     /// </summary>
-    private static HashSet<RangeId> RangesOf(MetaSnapshot? snapshot) =>
+    private static HashSet<RangeId> RangesOf(MetaSnapshot? snapshot, SearchReach reach) =>
         snapshot is null
             ? []
             :
             [
                 .. snapshot
                     .Ranges.Concat(snapshot.Splits.Where(split => !split.IsDivided).Select(split => split.New))
-                    .Where(range => MayTakePart(snapshot, range))
+                    .Where(range => MayTakePart(snapshot, reach, range))
                     .Select(range => range.Id),
             ];
 
@@ -332,18 +364,22 @@ internal sealed class TransactionSearch(
     /// A keyspace that is still being created has served nobody, and a closed one commits nothing any more. Neither
     /// gets a leader that could answer.
     /// </summary>
-    private static bool MayTakePart(MetaSnapshot snapshot, RangeDescriptor range) =>
+    private static bool MayTakePart(MetaSnapshot snapshot, SearchReach reach, RangeDescriptor range) =>
         range.Keyspace != SystemKeyspaces.Meta
-        && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true };
+        && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true } map
+        && reach.Includes(map.Keyspace, range);
 
     private async Task<IReadOnlyList<TransactionMemories>> AskNodesAsync(
         TransactionId transaction,
+        SearchReach reach,
         bool fences,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
-        if (timeout <= TimeSpan.Zero)
+        var snapshot = meta.Current;
+        RangeId[]? ranges = reach.Scopes is null ? null : [.. RangesOf(snapshot, reach)];
+        if (timeout <= TimeSpan.Zero || ranges is [])
             return [];
         var asked = live.Names().Where(name => !silent.IsSilent(name)).Select(AskAsync).ToList();
         await ((Task)Task.WhenAll(asked))
@@ -357,6 +393,10 @@ internal sealed class TransactionSearch(
         Task<TransactionMemories> AskAsync(string name)
         {
             var node = grains.GetGrain<INodeGrain>(name);
+
+            // Nodes of earlier versions can only ask all of their ranges.
+            if (ranges is not null && snapshot is { SignsTransactions: true })
+                return silent.UnlessSilentAsync(name, node.SearchTransactionAsync(transaction, ranges, fences));
             return silent.UnlessSilentAsync(
                 name,
                 fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction)

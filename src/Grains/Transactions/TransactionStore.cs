@@ -56,7 +56,8 @@ internal sealed class TransactionStore(
     {
         if (TransactionCoordinator.WhyNotBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
-        context.Clock.TryReceive(options.Seen);
+        if (!context.Clock.TryReceive(options.Seen))
+            return TransactionBegun.Failed(SeenInFuture(options.Seen));
         var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var late = Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} could not begin a transaction in time");
@@ -99,7 +100,7 @@ internal sealed class TransactionStore(
         var registrars = silent.IsAnySuspected ? shares.Owners() : null;
         for (var draws = 1; ; draws++)
         {
-            var id = owner is null ? context.NewId(began) : TransactionOwner.Mark(context.NewId(began), owner);
+            var id = owner is null ? context.NewId(began) : WithOwner(context.NewId(began), owner);
             if (
                 registrars?.Invoke(grains.GetGrain<ITransactionGrain>(id.ToString()).GetGrainId()) is not { } silo
                 || !silent.IsSuspected(silo)
@@ -108,6 +109,12 @@ internal sealed class TransactionStore(
                 return id;
         }
     }
+
+    /// <summary>Nodes of earlier versions would refuse the owner of a signed id.</summary>
+    private TransactionId WithOwner(TransactionId id, string owner) =>
+        meta.Current is { SignsTransactions: true } snapshot
+            ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, TransactionOwner.AnyNode, owner)
+            : TransactionOwner.Mark(id, owner);
 
     /// <summary>
     /// Waits until a transaction has begun or failed, the time is up, or a silent node may keep it from beginning.
@@ -140,7 +147,14 @@ internal sealed class TransactionStore(
         TransactionId transaction,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => search.FindAsync(transaction, timeout, cancellationToken);
+    ) => FindAsync(transaction, apiKeyId: null, timeout, cancellationToken);
+
+    public Task<TransactionView?> FindAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => search.FindAsync(transaction, apiKeyId, timeout, cancellationToken);
 
     public async ValueTask<ReadResult> ReadAsync(
         TransactionId transaction,
@@ -201,12 +215,20 @@ internal sealed class TransactionStore(
             : OrOver(transaction, failure);
     }
 
+    public Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => CommitAsync(transaction, apiKeyId: null, idempotency, timeout, cancellationToken);
+
     /// <remarks>
     /// Asked again a coordinator gives the same answer. When its node is gone there is soon one that did not begin the
     /// transaction; then the ranges tell.
     /// </remarks>
     public async Task<CommitResult> CommitAsync(
         TransactionId transaction,
+        string? apiKeyId,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
@@ -233,15 +255,16 @@ internal sealed class TransactionStore(
 
             var isLost = failure.Code == ErrorCode.TransactionNotFound;
             var found = isLost
-                ? await search.FindLostAsync(transaction, budget.Left, cancellationToken)
-                : await search.FindDecisionAsync(transaction, budget.Left, cancellationToken);
+                ? await search.FindLostAsync(transaction, apiKeyId, budget.Left, cancellationToken)
+                : await search.FindDecisionAsync(transaction, apiKeyId, budget.Left, cancellationToken);
             if (found is { Status: TransactionStatus.Committed })
                 return fence.Confirm(new CommitResult { CommitTimestamp = found.CommitTimestamp });
             if (found is { Status: TransactionStatus.Aborted })
                 return CommitResult.Failed(Over(transaction));
             if (isLost)
                 return found is not null ? CommitResult.Failed(NodeIsGone(transaction))
-                    : search.IsForgotten(transaction) ? CommitResult.Failed(Forgotten(transaction))
+                    : search.IsForgotten(transaction) || search.MayHaveBegun(transaction)
+                        ? CommitResult.Failed(Forgotten(transaction))
                     : result;
 
             // Only a node that did not answer is worth waiting for in a cut. Otherwise the region of the coordinator or
@@ -254,8 +277,15 @@ internal sealed class TransactionStore(
         }
     }
 
+    public Task<Failure?> RollbackAsync(
+        TransactionId transaction,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RollbackAsync(transaction, apiKeyId: null, timeout, cancellationToken);
+
     public async Task<Failure?> RollbackAsync(
         TransactionId transaction,
+        string? apiKeyId,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -280,7 +310,7 @@ internal sealed class TransactionStore(
 
             if (failure is not { Code: ErrorCode.TransactionNotFound } || !search.MayHaveBegun(transaction))
                 return failure;
-            return await search.FindLostAsync(transaction, budget.Left, cancellationToken) switch
+            return await search.FindLostAsync(transaction, apiKeyId, budget.Left, cancellationToken) switch
             {
                 { Status: TransactionStatus.Committed } => new Failure(
                     ErrorCode.TransactionExpired,
@@ -288,6 +318,7 @@ internal sealed class TransactionStore(
                     $"transaction {transaction} is committed"
                 ),
                 { Status: TransactionStatus.Unknown } => NodeIsGone(transaction),
+                null => Forgotten(transaction),
                 _ => null,
             };
         }
@@ -391,7 +422,14 @@ internal sealed class TransactionStore(
     private static Failure Forgotten(TransactionId transaction) =>
         Failure.Unknown(
             ErrorCode.TransactionNotFound,
-            $"transaction {transaction} ended so long ago that nobody remembers whether it was committed"
+            $"transaction {transaction} never existed, or its outcome is no longer stored"
+        );
+
+    private static Failure SeenInFuture(Timestamp seen) =>
+        Failure.NotApplied(
+            ErrorCode.InvalidRequest,
+            $"the session has seen {seen}, which is too far ahead of this node's clock; "
+                + "use a token from an answer of this database, or leave it out"
         );
 
     private static Failure Unreachable =>

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Transactions;
+
 namespace GrainDb.Interfaces.Access;
 
 /// <summary>
@@ -16,6 +18,9 @@ internal interface IApiKeyStore
 
     /// <summary>Finds a key in this node's copy, which is about a second old while the meta range answers.</summary>
     ApiKey? Find(string id);
+
+    /// <summary>Whether an interactive transaction belongs to the key with this id.</summary>
+    bool Owns(string id, TransactionId transaction);
 
     /// <summary>Updates this node's copy, and returns all keys.</summary>
     Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken);

@@ -173,4 +173,10 @@ public enum ErrorCode
 
     /// <summary>No such region.</summary>
     RegionNotFound,
+
+    /// <summary>A repeated request has taken effect before, and its answer is no longer stored.</summary>
+    IdempotencyAnswerDropped,
+
+    /// <summary>The node, or too many replicas, have no memory for more data. Reads continue.</summary>
+    MemoryFull,
 }

@@ -50,6 +50,7 @@ public sealed record Failure(
         Code
             is ErrorCode.Overloaded
                 or ErrorCode.Unavailable
+                or ErrorCode.MemoryFull
                 or ErrorCode.RangeMoved
                 or ErrorCode.TransactionConflict
                 or ErrorCode.IdempotencyInProgress

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Nodes;
+
 namespace GrainDb.Interfaces.Eventual;
 
 /// <summary>
@@ -22,7 +24,7 @@ public enum EventualOutcome : byte
     /// <summary>The replica is new and does not know the current epoch yet.</summary>
     Joining,
 
-    /// <summary>The replica cannot write now: its disk is full, its queue is too long, or its log is damaged.</summary>
+    /// <summary>The replica cannot write now: its disk, memory or queue is full, or its log is damaged.</summary>
     Unable,
 
     /// <summary>The replica did not begin this round, or was restarted since.</summary>
@@ -75,6 +77,10 @@ public sealed record MergeAnswer([property: Id(0)] EventualOutcome Outcome, [pro
     /// <summary>Whether the replica may lack writes that it acknowledged. It then does not count for reads.</summary>
     [Id(3)]
     public bool NeedsRepair { get; init; }
+
+    /// <summary>The memory of the replica's node.</summary>
+    [Id(20)]
+    public MemoryLevel Memory { get; init; }
 }
 
 /// <summary>Asks for the state of a key.</summary>

@@ -18,7 +18,15 @@ public sealed record RequestResult(
     [property: Id(2)] Timestamp Version,
     [property: Id(3)] bool Existed,
     [property: Id(4)] ReadOnlyMemory<byte> Context
-);
+)
+{
+    /// <summary>
+    /// Whether its coordinator has guaranteed the key, and had room for it. Coordinators of earlier versions take every
+    /// key, so their results are kept only while there is room.
+    /// </summary>
+    [Id(5)]
+    public bool IsGuaranteed { get; init; }
+}
 
 /// <summary>Asks a replica for the result of a write with an idempotency key.</summary>
 /// <param name="Replica">Incarnation of the intended replica.</param>

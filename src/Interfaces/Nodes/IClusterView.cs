@@ -78,8 +78,8 @@ public interface IClusterView
     Task<string?> GetReadinessAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// The same. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk is full is ready
-    /// too.
+    /// The same. With <paramref name="readsSuffice"/>, a node that only serves reads because its disk or its memory
+    /// is full is ready too.
     /// </summary>
     Task<string?> GetReadinessAsync(bool readsSuffice, CancellationToken cancellationToken) =>
         GetReadinessAsync(cancellationToken);

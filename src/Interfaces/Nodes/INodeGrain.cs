@@ -24,6 +24,18 @@ public interface INodeGrain : IGrainWithStringKey
     Task<Failure?> CreateReplicasAsync(ReplicaCreation creation);
 
     /// <summary>
+    /// Reserves room on the node's disk for a copy, in place of an earlier reservation for that range. It ends when the
+    /// copy is there, has not grown for a minute, or the node restarts.
+    /// </summary>
+    /// <returns>Why there is no room; null if it is reserved.</returns>
+    [Alias("reserve-room"), ResponseTimeout("00:00:05")]
+    Task<Failure?> ReserveRoomAsync(RoomRequest request) => throw new NotSupportedException();
+
+    /// <summary>The copies that the node has refused in the last minute, and has not taken since.</summary>
+    [Alias("refused-copies"), ResponseTimeout("00:00:02")]
+    Task<RefusedCopy[]> GetRefusedCopiesAsync() => throw new NotSupportedException();
+
+    /// <summary>
     /// Stops a replica and deletes its files. The node remembers its id while the range exists, so that a late request
     /// to create it does not bring it back. Another replica of the range on this node stays. A replica that has
     /// promised a higher epoch refuses, because a newer leader may want to keep it.
@@ -74,6 +86,11 @@ public interface INodeGrain : IGrainWithStringKey
     /// </summary>
     [Alias("fence-transaction"), ResponseTimeout("00:00:05")]
     Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction);
+
+    /// <summary>Does one of the two only in those of these ranges that this node leads.</summary>
+    [Alias("search-transaction"), ResponseTimeout("00:00:05")]
+    Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences) =>
+        throw new NotSupportedException();
 
     /// <summary>Whether this node has an interactive transaction's grain, or is committing the transaction.</summary>
     [Alias("coordinates"), ResponseTimeout("00:00:05")]

@@ -105,6 +105,10 @@ public sealed record NodeReport([property: Id(0)] string Incarnation, [property:
     /// <summary>The version of the node's program; null from <c>5468e57a</c> and earlier.</summary>
     [Id(10)]
     public string? Version { get; init; }
+
+    /// <summary>See <see cref="NodeView.MemoryFull"/>.</summary>
+    [Id(20)]
+    public string? MemoryFull { get; init; }
 }
 
 /// <summary>How large a replica is.</summary>

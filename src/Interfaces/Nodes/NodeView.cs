@@ -29,6 +29,9 @@ public sealed record NodeView(
     /// <summary>The version of its program; null when it does not answer, or is too old to tell it.</summary>
     public string? Version { get; init; }
 
+    /// <summary>Why it refuses writes for lack of memory; null when it does not, or does not answer.</summary>
+    public string? MemoryFull { get; init; }
+
     /// <summary>Its settings that must be the same on every node; null when it is too old to tell them.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Interfaces.Ranges;
@@ -37,6 +38,13 @@ public sealed record RangeDescriptor(
     /// </summary>
     [Id(8)]
     public ReplicaDescriptor[]? Readers { get; init; }
+
+    /// <summary>
+    /// Of a strong range that was split off or failed over: replicas of other ranges that keep its keys until it has
+    /// complete copies in their place. Null for none.
+    /// </summary>
+    [Id(9), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public EarlierCopy[]? EarlierCopies { get; init; }
 
     /// <summary>The replicas' nodes in preference order.</summary>
     public IEnumerable<string> Nodes => Replicas.Select(replica => replica.Node);

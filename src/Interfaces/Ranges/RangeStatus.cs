@@ -103,6 +103,14 @@ public sealed record RangeStatus
     [Id(13)]
     public bool LacksReplicas { get; init; }
 
+    /// <summary>The regions in which its rule names a reader, and which have no complete copy; null for none.</summary>
+    [Id(14)]
+    public string[]? LacksReadersIn { get; init; }
+
+    /// <summary>Why its split or a new replica must wait for room on a disk; null if nothing does.</summary>
+    [Id(15)]
+    public string? WaitingFor { get; init; }
+
     /// <summary>
     /// The oldest transactions that have been prepared for more than a second; null if there are none.
     /// </summary>

@@ -25,7 +25,10 @@ public enum ReplicaState : byte
     /// <summary>Stores data but does not vote.</summary>
     Recovering,
 
-    /// <summary>The disk is full. The replica serves reads and refuses writes until there is space.</summary>
+    /// <summary>
+    /// The disk is full: the replica serves reads and refuses writes until there is space. Or the memory is exhausted:
+    /// a follower logs records, but applies none and serves no reads.
+    /// </summary>
     ReadOnly,
 
     /// <summary>A file is damaged or missing, or the disk failed. The replica serves nothing.</summary>

@@ -11,7 +11,12 @@ namespace GrainDb.Interfaces.Regions;
 /// Whether these readers take no records for a while, because successors are about to begin from them.
 /// </param>
 [GenerateSerializer, Immutable, Alias("graindb.reader-survey")]
-public sealed record ReaderSurvey([property: Id(0)] RangeId[] Ranges, [property: Id(1)] bool Freezes);
+public sealed record ReaderSurvey([property: Id(0)] RangeId[] Ranges, [property: Id(1)] bool Freezes)
+{
+    /// <summary>Ranges that were split off those. The node also surveys its earlier copies of them.</summary>
+    [Id(2)]
+    public RangeDescriptor[]? Parts { get; init; }
+}
 
 /// <summary>The snapshots from which a reader can begin a successor.</summary>
 /// <param name="Range">Its range.</param>
@@ -41,7 +46,12 @@ public sealed record LossSurvey(
     [property: Id(1)] RangeDescriptor[] Readers,
     [property: Id(2)] Timestamp After,
     [property: Id(3)] Timestamp UpTo
-);
+)
+{
+    /// <summary>For each of <see cref="Readers"/>, the range whose reader has its keys; null for their own.</summary>
+    [Id(4)]
+    public RangeId[]? Holders { get; init; }
+}
 
 /// <summary>Answer to <see cref="LossSurvey"/>.</summary>
 /// <param name="Counts">The lost writes in each of <see cref="LossSurvey.Readers"/>.</param>
@@ -54,7 +64,12 @@ public sealed record KnownLoss(
     [property: Id(0)] long[] Counts,
     [property: Id(1)] LostKey[] First,
     [property: Id(2)] TransactionPart[] Parts
-);
+)
+{
+    /// <summary>Why the node's disk cannot take the successors that would begin there; null if it can.</summary>
+    [Id(3)]
+    public string? NoRoom { get; init; }
+}
 
 /// <summary>A write that a forced failover would lose.</summary>
 /// <param name="Keyspace">Its keyspace.</param>

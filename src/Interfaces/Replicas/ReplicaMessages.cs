@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Interfaces.Replicas;
 
@@ -242,6 +243,10 @@ public sealed record AppendAnswer
     /// </summary>
     [Id(7)]
     public Guid Recovery { get; init; }
+
+    /// <summary>The memory of the replica's node; exhausted also while the replica has no room to load.</summary>
+    [Id(20)]
+    public MemoryLevel Memory { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>

@@ -61,7 +61,7 @@ public sealed record TransactionOptions(
 
     /// <summary>
     /// The highest timestamp that the client's session has seen; zero for none. The snapshot begins above it, even if
-    /// the node's clock is behind.
+    /// the node's clock is behind. It is refused if it is further ahead than clocks may differ.
     /// </summary>
     [Id(5)]
     public Timestamp Seen { get; init; }
@@ -117,7 +117,7 @@ public sealed record CommitResult : IFailable<CommitResult>
 /// <summary>
 /// Transactions over any keys of strong keyspaces, as a node offers them to the API in its process. Every node accepts
 /// requests for any transaction and forwards them to the node that began it. If that node is lost, the transaction is
-/// too, and <see cref="FindAsync"/> finds its outcome from any node. Expected failures are results. Keys are the user's
+/// too, and <c>FindAsync</c> finds its outcome from any node. Expected failures are results. Keys are the user's
 /// keys.
 /// </summary>
 public interface ITransactionStore
@@ -133,6 +133,17 @@ public interface ITransactionStore
     /// Finds the status of a transaction. Null when it never existed, or its outcome is no longer stored.
     /// </summary>
     Task<TransactionView?> FindAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// The same for a request with an API key. Only ranges within the key's scopes are asked, and none if no API key
+    /// began the transaction.
+    /// </summary>
+    Task<TransactionView?> FindAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => FindAsync(transaction, timeout, cancellationToken);
 
     /// <summary>Reads a key at the transaction's snapshot, or its own write.</summary>
     ValueTask<ReadResult> ReadAsync(
@@ -171,8 +182,25 @@ public interface ITransactionStore
         CancellationToken cancellationToken
     );
 
+    /// <summary>The same for a request with an API key, whose scopes bound the search for a lost transaction.</summary>
+    Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => CommitAsync(transaction, idempotency, timeout, cancellationToken);
+
     /// <summary>Rolls back. Succeeds also if it is rolled back already. Returns null on success.</summary>
     Task<Failure?> RollbackAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>The same for a request with an API key, whose scopes bound the search for a lost transaction.</summary>
+    Task<Failure?> RollbackAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RollbackAsync(transaction, timeout, cancellationToken);
 
     /// <summary>Tells the transaction that its client is still active.</summary>
     Task<TransactionBegun> KeepAliveAsync(

@@ -28,6 +28,20 @@ public sealed record IdempotencyStamp(
     /// </summary>
     [Id(3)]
     public string? OtherKey { get; init; }
+
+    /// <summary>
+    /// How long the key must be remembered, up to <see cref="TransactionLimits.MaxIdempotencyLifetime"/>. Zero for as
+    /// long as the database guarantees. Afterwards it stays while there is room.
+    /// </summary>
+    [Id(4)]
+    public TimeSpan Lifetime { get; init; }
+
+    /// <summary>
+    /// Names the clients that share this key's part of the room: those whose API keys have the same scopes. Zero for
+    /// clients without scopes.
+    /// </summary>
+    [Id(5)]
+    public uint Scope { get; init; }
 }
 
 /// <summary>The stored result of a request with an idempotency key.</summary>
@@ -39,4 +53,9 @@ public sealed record IdempotencyRecord(
     [property: Id(0)] Timestamp Version,
     [property: Id(1)] bool Existed,
     [property: Id(2)] ReadOnlyMemory<byte> Answer
-);
+)
+{
+    /// <summary>Whether the answer was dropped for lack of room. <see cref="Answer"/> is then empty.</summary>
+    [Id(3)]
+    public bool IsAnswerDropped { get; init; }
+}

@@ -116,6 +116,10 @@ public sealed record TransactRequest
     /// </summary>
     [Id(5)]
     public IdempotencyStamp? Idempotency { get; init; }
+
+    /// <inheritdoc cref="TransactionOptions.Owner"/>
+    [Id(6)]
+    public string? Owner { get; init; }
 }
 
 /// <summary>

@@ -24,7 +24,10 @@ public static class TransactionLimits
     /// <summary>Most bytes of an answer that is stored with an idempotency key.</summary>
     public const int MaxIdempotencyAnswerBytes = 64 * 1024;
 
-    /// <summary>Most idempotency records of one range. It removes the oldest ones beyond that.</summary>
+    /// <summary>
+    /// Most idempotency records that one range takes while the cluster has nodes of earlier versions. It removes the
+    /// oldest ones beyond that.
+    /// </summary>
     public const int MaxIdempotencyRecordsPerRange = 100_000;
 
     /// <summary>
@@ -48,6 +51,9 @@ public static class TransactionLimits
     /// <summary>How long after a transaction's deadline its outcome is stored.</summary>
     public static readonly TimeSpan RetryWindow = TimeSpan.FromSeconds(60);
 
-    /// <summary>How long ranges keep idempotency records.</summary>
+    /// <summary>How long ranges keep idempotency records while they have room.</summary>
     public static readonly TimeSpan IdempotencyRetention = TimeSpan.FromHours(24);
+
+    /// <summary>The longest <see cref="IdempotencyStamp.Lifetime"/>.</summary>
+    public static readonly TimeSpan MaxIdempotencyLifetime = TimeSpan.FromMinutes(2);
 }

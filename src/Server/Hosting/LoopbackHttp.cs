@@ -28,7 +28,11 @@ internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposab
         // Otherwise a web page could reach the API through a name of its own that resolves to 127.0.0.1.
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
         builder.Services.AddGrainDbApi(
-            new ApiOptions { MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes }
+            new ApiOptions
+            {
+                MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes,
+                TransitBytes = node.GetRequiredService<StorageOptions>().TransitBytes,
+            }
         );
         builder.Services.AddServicesOfNode(node);
         _application = builder.Build();

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 
@@ -14,14 +15,19 @@ namespace GrainDb.Server.Hosting;
 /// <see cref="IGrainBase.OnDeactivateAsync"/>. Orleans would deactivate them together with the node's own grains, and
 /// would activate none of those for a write.
 /// </summary>
-internal sealed class UserGrains(GrainClassMap classes, IOptions<HostOptions> host, TimeProvider time)
-    : IConfigureGrainContextProvider,
-        ILifecycleParticipant<ISiloLifecycle>
+internal sealed partial class UserGrains(
+    GrainClassMap classes,
+    IOptions<HostOptions> host,
+    TimeProvider time,
+    ILogger<UserGrains> logger
+) : IConfigureGrainContextProvider, ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>
     /// A grain may activate another one while it is deactivated. But so may callers, who need not ever stop.
     /// </summary>
     private const int MaxRounds = 3;
+
+    private const int MaxNamed = 5;
 
     private static readonly DeactivationReason Stopping = new(DeactivationReasonCode.ShuttingDown, "the silo stops");
 
@@ -67,8 +73,21 @@ internal sealed class UserGrains(GrainClassMap classes, IOptions<HostOptions> ho
             await Task.WhenAll(grains.Select(grain => grain.Deactivated))
                 .WaitAsync(waiting.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (
+                waiting.IsCancellationRequested
+                && grains.FindAll(grain => !grain.Deactivated.IsCompleted) is [_, ..] left
+            )
+                LogUnfinished(left.Count, string.Join(", ", left.Take(MaxNamed).Select(grain => grain.GrainId)));
         }
     }
+
+    [LoggerMessage(
+        9130,
+        LogLevel.Warning,
+        "{Count} grains are still active after half of ShutdownTimeout, such as {Grains}; "
+            + "the node hands its ranges over, so their writes may fail"
+    )]
+    private partial void LogUnfinished(int count, string grains);
 
     private sealed class Activations : IConfigureGrainContext
     {

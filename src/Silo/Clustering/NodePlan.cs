@@ -175,6 +175,7 @@ public sealed record NodePlan(
             MaxValueBytes = options.MaxValueBytes,
             SagaHttp = options.SagaHttp,
             SagaRetention = options.SagaRetention,
+            Idempotency = options.Idempotency,
             DeadNodeTimeout = options.DeadNodeTimeout,
             BackupDirectory = options.BackupDirectory,
             BackupBytesPerSecond = options.BackupBytesPerSecond,

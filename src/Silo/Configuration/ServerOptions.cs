@@ -1,5 +1,7 @@
 using System.Net;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
 
 namespace GrainDb.Silo.Configuration;
@@ -55,6 +57,18 @@ public abstract record ServerOptions(SettingValues Values)
 
     public long CheckpointBytesPerSecond => Megabytes(Settings.CheckpointMegabytesPerSecond);
 
+    /// <summary>The memory for the data of all nodes of the process together.</summary>
+    public long MemoryBudgetBytes =>
+        Megabytes(Settings.MemoryMegabytes) is > 0 and var given
+            ? given
+            : StorageOptions.DefaultBudgetOf(NodesInProcess);
+
+    /// <summary>How many nodes share the limits of this process for memory and disk.</summary>
+    internal virtual int NodesInProcess => 1;
+
+    /// <summary>The memory for the requests that the process has under way.</summary>
+    public long TransitBytes => new StorageOptions { MemoryBudgetBytes = MemoryBudgetBytes }.TransitBytes;
+
     /// <summary>Where backups are written and read; null for nowhere.</summary>
     public string? BackupDirectory => Values.Get(Settings.Backups);
 
@@ -73,6 +87,10 @@ public abstract record ServerOptions(SettingValues Values)
 
     /// <summary>HTTP services that sagas can call.</summary>
     public SagaHttpOptions SagaHttp => new(Values.Get(Settings.SagaTargets), Values.Get(Settings.SagaServices));
+
+    /// <summary>What ranges promise for idempotency keys.</summary>
+    public IdempotencyBounds Idempotency =>
+        new(TimeSpan.FromSeconds(Values.Get(Settings.IdempotencySeconds)), Megabytes(Settings.IdempotencyMegabytes));
 
     /// <summary>How long ended sagas are kept.</summary>
     public TimeSpan SagaRetention => TimeSpan.FromHours(Values.Get(Settings.SagaRetentionHours));
@@ -113,6 +131,8 @@ public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Value
 
     /// <summary>What a message takes from one region to another.</summary>
     public TimeSpan RegionDelay => Values.Get(Settings.RegionDelay);
+
+    internal override int NodesInProcess => Nodes * Math.Max(1, Regions.Count);
 }
 
 /// <summary>One node runs in this process.</summary>
@@ -160,6 +180,10 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
 
     /// <summary>Null if <see cref="Region"/> is only the default.</summary>
     public string? GivenRegion => Values.IsGiven(Settings.Region) ? Region : null;
+
+    /// <summary><see cref="Advertise"/> as text, if it was given as a host name; otherwise null.</summary>
+    internal string? BoundAddress =>
+        Advertise.ToString() is var address && address != Values.Get(Settings.Advertise).Name ? address : null;
 
     public string ClusterAddress(int port) => Values.Get(Settings.Advertise).WithPort(port);
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Keys;
@@ -313,6 +314,15 @@ public static class Settings
         Default = $"{StorageOptions.DefaultCheckpointBytesPerSecond >> 20}",
     };
 
+    /// <summary>Zero stands for <c>auto</c>, which depends on the memory that the process may use.</summary>
+    public static readonly Setting<int> MemoryMegabytes = new("MemoryMegabytes", SettingScope.Both, text =>
+        text.Value == "auto" ? 0 : Integer(1, 1 << 24)(text)
+    )
+    {
+        Default = "auto",
+        Format = megabytes => megabytes == 0 ? "auto" : megabytes.ToString(CultureInfo.InvariantCulture),
+    };
+
     public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text =>
         text.Value.Length == 0 ? null : FullPath(text.Value)
     )
@@ -365,6 +375,25 @@ public static class Settings
     {
         Default = "",
         Format = services => Joined(services.Select(service => service.Name)),
+    };
+
+    public static readonly Setting<int> IdempotencySeconds = new(
+        "IdempotencySeconds",
+        SettingScope.Both,
+        Integer(1, 24 * 60 * 60)
+    )
+    {
+        Default = $"{(int)IdempotencyBounds.Default.Guarantee.TotalSeconds}",
+    };
+
+    public static readonly Setting<int> IdempotencyMegabytes = new(
+        "IdempotencyMegabytes",
+        SettingScope.Both,
+        Integer(1, 2048)
+    )
+    {
+        Default = $"{IdempotencyBounds.Default.RoomBytes >> 20}",
+        DefaultFor = _ => $"{NodeOptions.DefaultIdempotency.RoomBytes >> 20}",
     };
 
     public static readonly Setting<int> SagaRetentionHours = new(
@@ -450,11 +479,14 @@ public static class Settings
         RetainedLogMegabytes,
         SnapshotMegabytesPerSecond,
         CheckpointMegabytesPerSecond,
+        MemoryMegabytes,
         MaxRangeMegabytes,
         SplitAboveCores,
         SagaTargets,
         SagaServices,
         SagaRetentionHours,
+        IdempotencySeconds,
+        IdempotencyMegabytes,
         DeadNodeMinutes,
         StaleKeySeconds,
         Backups,

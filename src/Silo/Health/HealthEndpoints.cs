@@ -14,6 +14,7 @@ namespace GrainDb.Silo.Health;
 public static class HealthEndpoints
 {
     private const string Disk = "disk";
+    private const string Memory = "memory";
     private const string Replicas = "replicas";
 
     public static void MapHealth(this IEndpointRouteBuilder routes)
@@ -34,7 +35,8 @@ public static class HealthEndpoints
             .WithSummary("Check readiness")
             .WithDescription(
                 "Succeeds when all nodes of this process can serve. "
-                    + "Fails while the process is stopping, and while a disk is full unless exclude=disk."
+                    + "Fails while the process is stopping, and while a disk or the memory is full, "
+                    + "unless exclude=disk or exclude=memory."
             )
             .ProducesProblem(StatusCodes.Status400BadRequest)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
@@ -65,14 +67,14 @@ public static class HealthEndpoints
 
     private static async Task<Ok<HealthStatus>> ReadyAsync(
         NodeReadiness readiness,
-        [Description("With `disk`, a node is ready too if it only serves reads because its disk is full.")]
+        [Description("With `disk` or `memory`, a node is ready too if it only serves reads because either is full.")]
             string? exclude,
         [Description("With `replicas`, a node that has started is not ready before its replicas have caught up once.")]
             string? include,
         CancellationToken cancellationToken
     )
     {
-        var readsSuffice = IsGiven(nameof(exclude), exclude, Disk);
+        var readsSuffice = IsGiven(nameof(exclude), exclude, Disk, Memory);
         var needsReplicas = IsGiven(nameof(include), include, Replicas);
         var reason = await readiness.AskAsync(readsSuffice, cancellationToken);
         if (reason is null && needsReplicas)
@@ -88,13 +90,13 @@ public static class HealthEndpoints
             ? throw NotYet(reason)
             : TypedResults.Ok(new HealthStatus("mayStop"));
 
-    private static bool IsGiven(string parameter, string? value, string allowed) =>
-        value is null || value == allowed
+    private static bool IsGiven(string parameter, string? value, params string[] allowed) =>
+        value is null || allowed.Contains(value, StringComparer.Ordinal)
             ? value is not null
             : throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.InvalidRequest,
-                    $"The query parameter '{parameter}' must be '{allowed}' or absent."
+                    $"The query parameter '{parameter}' must be '{string.Join("', '", allowed)}' or absent."
                 )
             );
 

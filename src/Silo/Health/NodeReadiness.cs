@@ -31,7 +31,7 @@ public sealed class NodeReadiness
     public bool IsDraining => _draining;
 
     /// <summary>Null when all nodes of this process are ready; else why not.</summary>
-    /// <param name="readsSuffice">Whether a node is ready too if it only serves reads because its disk is full.</param>
+    /// <param name="readsSuffice">Whether a node with a full disk or full memory is ready too.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     public Task<string?> AskAsync(bool readsSuffice, CancellationToken cancellationToken) =>
         AskEachAsync((view, token) => view.GetReadinessAsync(readsSuffice, token), cancellationToken);
@@ -43,7 +43,7 @@ public sealed class NodeReadiness
     /// <summary>Null when this process is ready, and any one node of the cluster may stop; else why not.</summary>
     public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken)
     {
-        if (await AskAsync(readsSuffice: false, cancellationToken) is { } reason)
+        if (await AskAsync(readsSuffice: true, cancellationToken) is { } reason)
             return reason;
         return MembersOf(_nodes).Select(node => node.Services).FirstOrDefault() is { } services
             ? await AskAsync(

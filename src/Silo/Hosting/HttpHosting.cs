@@ -18,6 +18,11 @@ public static class HttpHosting
 {
     public const int MaxConnections = 4096;
 
+    /// <summary>The longest request line and its headers fit.</summary>
+    private const long MinReadBufferBytes = 128 << 10;
+
+    private const long MaxReadBufferBytes = 1 << 20;
+
     private static readonly TimeSpan KeepAlive = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan HeaderPatience = TimeSpan.FromSeconds(15);
 
@@ -38,7 +43,17 @@ public static class HttpHosting
             builder.Services.AddSingleton(certificate);
         builder
             .WebHost.UseKestrelCore()
-            .UseSockets(connections.Configure)
+            .UseSockets(sockets =>
+            {
+                connections.Configure(sockets);
+
+                // A request that waits for room must leave its body with the sender.
+                sockets.MaxReadBufferSize = Math.Clamp(
+                    options.TransitBytes / 256,
+                    MinReadBufferBytes,
+                    MaxReadBufferBytes
+                );
+            })
             .ConfigureKestrel(kestrel => Configure(kestrel, options.Http, connections, certificate));
         GrainDbApi.AddLimits(builder.Services, ApiOptionsOf(options, connections, hasRegions: null));
     }
@@ -100,6 +115,7 @@ public static class HttpHosting
         new()
         {
             MaxValueBytes = options.MaxValueBytes,
+            TransitBytes = options.TransitBytes,
             RequiresKeys = options.RequiresKeys,
             HasOpenProbes = options.HasOpenProbes,
             MaxKeyAge = () => options.MaxKeyAge(hasRegions?.Invoke() == true),

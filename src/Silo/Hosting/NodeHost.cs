@@ -74,13 +74,12 @@ internal static class NodeHost
     }
 
     /// <summary>Divides the limits for memory and disk among the nodes of the process.</summary>
-    private static StorageOptions StorageFor(NodePlan plan, ServerOptions options)
-    {
-        var nodes = options is EmbeddedOptions embedded ? embedded.Nodes * Math.Max(1, embedded.Regions.Count) : 1;
-        var storage = new StorageOptions { CheckpointBytesPerSecond = options.CheckpointBytesPerSecond / nodes };
-        storage.MemoryBudgetBytes /= nodes;
-        return storage;
-    }
+    private static StorageOptions StorageFor(ServerOptions options) =>
+        new()
+        {
+            CheckpointBytesPerSecond = options.CheckpointBytesPerSecond / options.NodesInProcess,
+            MemoryBudgetBytes = options.MemoryBudgetBytes / options.NodesInProcess,
+        };
 
     private static void AddNode(
         IHostApplicationBuilder builder,
@@ -102,7 +101,7 @@ internal static class NodeHost
             silo.AddGrainDbClustering(plan)
                 .AddActivityPropagation()
                 .AddDashboard(dashboard => dashboard.HideTrace = true)
-                .AddGrainDbNode(plan.Node, StorageFor(plan, options))
+                .AddGrainDbNode(plan.Node, StorageFor(options))
         );
         if (plan.Regions is { } regions)
             builder.Services.AddRegionLinks(regions);

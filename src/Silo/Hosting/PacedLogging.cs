@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -151,6 +152,7 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
             catch (OutOfMemoryException)
             {
                 // On the timer's thread that would end the process. Only this entry is lost.
+                OutOfMemory.CountSwallowed();
             }
         }
 

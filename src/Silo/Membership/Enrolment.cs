@@ -147,7 +147,8 @@ internal sealed class Enrolment(
                 self.Node,
                 key.ExportSubjectPublicKeyInfo(),
                 options.CertificateHosts,
-                time.GetUtcNow()
+                time.GetUtcNow(),
+                self.Incarnation
             ),
             key
         );

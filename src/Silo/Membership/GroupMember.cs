@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ring;
@@ -27,12 +28,14 @@ internal sealed class GroupMember : IAsyncDisposable
     private static readonly TimeSpan TickInterval = ReplicationOptions.Default.HeartbeatInterval;
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan JoinRound = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _ending = new();
     private readonly SingleNodeOptions _options;
     private readonly DirectoryLock _lock;
     private readonly AddressBook _addresses;
     private readonly ClusterClient _client;
+    private readonly ClusterClient _seedClient;
     private readonly GroupTransport _transport;
     private readonly ClusterPort _port;
     private readonly TimeProvider _time;
@@ -65,14 +68,21 @@ internal sealed class GroupMember : IAsyncDisposable
                 ?? throw new StartRefusedException($"{Directory.Path} lacks ca.pem; copy it from another node")
         );
         _addresses = new AddressBook(
-            new NodeAddress(self.Node, self.Address, time.GetUtcNow().ToUnixTimeMilliseconds(), Self.Region),
+            new NodeAddress(
+                self.Node,
+                self.Address,
+                time.GetUtcNow().ToUnixTimeMilliseconds(),
+                Self.Region,
+                options.BoundAddress
+            ),
             Directory.Addresses ?? []
         );
-        _client = ClusterClient.Of(Trust, () => _certificate);
+        _client = ClusterClient.Of(Trust, () => _certificate, _addresses);
+        _seedClient = ClusterClient.Of(Trust, () => _certificate);
         _transport = new GroupTransport(_client, _addresses);
-        _port = new ClusterPort(Trust, () => _certificate, logging);
+        _port = new ClusterPort(Trust, () => _certificate, ShutOut, logging);
         Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, time, _logger);
-        Link = new LeaderLink(Greet, options.Join, _addresses, _client, time, _logger);
+        Link = new LeaderLink(Greet, options.Join, _addresses, ShutOut, _client, _seedClient, time, _logger);
         Regions = new OtherRegions(
             Greet,
             options.Join,
@@ -97,6 +107,8 @@ internal sealed class GroupMember : IAsyncDisposable
 
     public OtherRegions Regions { get; }
 
+    public ShutOutNodes ShutOut { get; } = new();
+
     /// <summary>The silo for which greetings vouch; null while none runs.</summary>
     public string? Silo { get; set; }
 
@@ -105,6 +117,9 @@ internal sealed class GroupMember : IAsyncDisposable
     /// node.
     /// </summary>
     public Func<string, NodeState?> StateOf { get; set; } = _ => null;
+
+    /// <summary>The rows of all nodes, likewise; none before a silo has seen them.</summary>
+    public Func<IReadOnlyList<CatalogNode>> Nodes { get; set; } = () => [];
 
     /// <summary>
     /// Whether a node is known to be no part of the database: it was removed, or has only got a certificate.
@@ -134,12 +149,16 @@ internal sealed class GroupMember : IAsyncDisposable
             throw new StartRefusedException(Enrolment.WhyNot(options, null));
         directory.Files.CreateDirectory(options.NodeDirectory);
         directory.Create();
+        var isNew = !Founding.HasData(options.NodeDirectory);
         var self = new Sender(
             options.Name,
             Guid.NewGuid(),
             options.ClusterAddress(
                 options.ClusterPort == 0 ? FreePorts.Take(options.Advertise, 1)[0] : options.ClusterPort
-            )
+            ),
+            Incarnation: isNew
+                ? Guid.NewGuid()
+                : NodeIdentity.FindIncarnation(directory.Files, options.NodeDirectory, options.Name)
         );
         var held = DirectoryLock.Acquire(directory.Files, directory.Path);
         GroupMember? member = null;
@@ -152,6 +171,11 @@ internal sealed class GroupMember : IAsyncDisposable
                 time,
                 logging.CreateLogger<GroupMember>()
             ).RunAsync(stopping);
+
+            // Only now, because a directory with this file founds no cluster. After a crash just before it, the next
+            // start draws another incarnation, and renews the certificate for that.
+            if (isNew)
+                new NodeIdentity(self.Node, self.Incarnation!.Value, null).Save(directory.Files, options.NodeDirectory);
             member = new GroupMember(options, self, held, certificate, time, logging) { Stopping = stopping };
             await member.StartAsync();
             return member;
@@ -166,13 +190,23 @@ internal sealed class GroupMember : IAsyncDisposable
     }
 
     /// <summary>Waits until the group has a leader, and the certificate names this node's hosts.</summary>
+    /// <exception cref="StartRefusedException">The node was removed.</exception>
     public async Task JoinAsync()
     {
-        while (
-            await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), LeaderPatience, Stopping) is null
-        )
+        while (await Link.AskAsync(Calls.ReadTable, new TableRead("", WantsTurn: false), JoinRound, Stopping) is null)
+        {
             Stopping.ThrowIfCancellationRequested();
+            ThrowIfShutOut();
+        }
+
         await RenewAsync(Stopping);
+    }
+
+    /// <exception cref="StartRefusedException">The other nodes refuse this one, because it was removed.</exception>
+    public void ThrowIfShutOut()
+    {
+        if (Link.IsShutOut)
+            throw new StartRefusedException(RemovalRules.Explain(Self.Node));
     }
 
     /// <summary>A node that was just removed first lets another one take its vote. It may be the only voter.</summary>
@@ -187,6 +221,7 @@ internal sealed class GroupMember : IAsyncDisposable
         await _transport.Released;
         await _port.DisposeAsync();
         _client.Dispose();
+        _seedClient.Dispose();
         _lock.Dispose();
         _ending.Dispose();
     }
@@ -209,8 +244,12 @@ internal sealed class GroupMember : IAsyncDisposable
         _port.Map(Calls.Release, notice => Task.FromResult(Replica.Value?.Release(notice)));
         MapLeader(Calls.ReadTable, (leader, read) => leader.ReadTableAsync(read));
         MapLeader(Calls.WriteRow, (leader, write) => leader.WriteRowAsync(write));
-        MapLeader(Calls.Enter, (leader, entrance) => leader.EnterAsync(entrance));
-        MapLeader(Calls.Certify, (leader, order) => leader.CertifyAsync(order));
+        _port.MapWithCaller(Calls.Enter, (entrance, shown) =>
+            Replica.Leader?.EnterAsync(entrance, shown) ?? Task.FromResult<Verdict?>(null)
+        );
+        _port.MapWithCaller(Calls.Certify, (order, shown) =>
+            Replica.Leader?.CertifyAsync(order, shown) ?? Task.FromResult<CertificateAnswer?>(null)
+        );
         MapLeader(Calls.Found, (leader, claim) => leader.DecideClaimAsync(claim));
         MapLeader<TokenChange, JoinTokenInfo[]>(Calls.Tokens, (leader, change) => leader.ChangeTokensAsync(change));
         await _port.StartAsync(new IPEndPoint(_options.Advertise, new Uri($"https://{Self.Address}").Port));
@@ -286,7 +325,15 @@ internal sealed class GroupMember : IAsyncDisposable
     }
 
     private Greeting Greet() =>
-        new(Self, Replica.Value?.Replica.Id, Silo, KnownVersion: null, _addresses.Entries, _addresses.Digest);
+        new(
+            Self,
+            Replica.Value?.Replica.Id,
+            Silo,
+            KnownVersion: null,
+            _addresses.Entries,
+            _addresses.Digest,
+            ShutOutNodes.DigestOf(ShutOut.Entries)
+        );
 
     /// <summary>
     /// A node of another region only exchanges addresses. It gets no vote here, and does not take this node for its
@@ -300,13 +347,19 @@ internal sealed class GroupMember : IAsyncDisposable
             Replica.Leader is { } leader && !_addresses.IsFar(greeting.Sender.Region)
                 ? await leader.HearAsync(greeting)
                 : null;
-        return new GreetingAnswer(Self, version, greeting.Digest == _addresses.Digest ? null : _addresses.Entries);
+        var shutOut = version is null ? null : Replica.Leader?.ShutOut;
+        return new GreetingAnswer(
+            Self,
+            version,
+            greeting.Digest == _addresses.Digest ? null : _addresses.Entries,
+            shutOut is null || ShutOutNodes.DigestOf(shutOut) == greeting.ShutOutDigest ? null : shutOut
+        );
     }
 
     private async Task TickAsync()
     {
         NodeAddress[]? saved = null;
-        using var timer = new Grains.Node.SharedTimer(TickInterval, _time);
+        using var timer = new SharedTimer(TickInterval, _time);
         while (await timer.WaitForNextTickAsync(_ending.Token))
         {
             timer.Period = Link.IsLeaderKnown ? TickInterval : TickInterval / 4;
@@ -314,6 +367,7 @@ internal sealed class GroupMember : IAsyncDisposable
             {
                 Regions.Tick(IsStranger, _ending.Token);
                 await Replica.TickAsync(Link.IsLeaderKnown, StateOf);
+                Replica.Leader?.NoteRemovals(Nodes());
                 if (_addresses.Entries is var entries && entries != saved)
                     (Directory.Addresses, saved) = (entries, entries);
             }
@@ -336,7 +390,7 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <summary>Each certificate has a new key. Connections that exist stay.</summary>
     private async Task RenewAsync(CancellationToken cancellationToken)
     {
-        if (!_certificate.IsDue(_options.CertificateHosts, _time.GetUtcNow()))
+        if (!_certificate.IsDue(_options.CertificateHosts, Self.Incarnation, _time.GetUtcNow()))
             return;
         using var key = Authority.NewKey();
         var order = new CertificateOrder(

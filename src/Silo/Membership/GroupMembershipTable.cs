@@ -44,7 +44,9 @@ internal sealed class GroupMembershipTable(
     public Task InitializeMembershipTable(bool tryInitTableVersion) => Task.CompletedTask;
 
     /// <summary>Waits until the leader gives this silo its row.</summary>
-    /// <exception cref="Exit.StartRefusedException">Another running process has the node's name.</exception>
+    /// <exception cref="Exit.StartRefusedException">
+    /// Another running process has the node's name, or the node was removed.
+    /// </exception>
     public async Task EnterAsync(CancellationToken cancellationToken)
     {
         var entrance = new Entrance(member.Self, OneNodePerName.NewRow(self, time).ToRow());
@@ -55,6 +57,7 @@ internal sealed class GroupMembershipTable(
             && (verdict is null || !name.IsDone(verdict))
         )
         {
+            member.ThrowIfShutOut();
             if (verdict?.Kind == VerdictKind.Dead)
                 loss.Report(SiloLoss.DeclaredDead); // the process cancels this start
             await Task.Delay(Pause, time, cancellationToken);

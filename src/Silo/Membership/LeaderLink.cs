@@ -14,14 +14,20 @@ namespace GrainDb.Silo.Membership;
 /// <param name="greet">Makes a greeting for an answer at once, with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
 /// <param name="addresses">Takes what others know.</param>
+/// <param name="shutOut">Takes the removed nodes that the leader names.</param>
 /// <param name="client">The network.</param>
+/// <param name="anyNode">
+/// The same for a seed. It takes whichever node answers there, because nodes may have swapped their hosts.
+/// </param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
 internal sealed class LeaderLink(
     Func<Greeting> greet,
     IReadOnlyList<string> seeds,
     AddressBook addresses,
+    ShutOutNodes shutOut,
     ClusterClient client,
+    ClusterClient anyNode,
     TimeProvider time,
     ILogger logger
 )
@@ -46,6 +52,9 @@ internal sealed class LeaderLink(
 
     public bool IsLeaderKnown => _leader is { } leader && time.GetElapsedTime(leader.At) < Fresh;
 
+    /// <summary>Whether this node has no leader, and another one refuses it because it was removed.</summary>
+    public bool IsShutOut => _leader is null && _problems.Any(problem => problem.Value == ClusterClient.ShutOut);
+
     /// <summary>Ends only with the process. Without greetings every silo of this node would be declared dead.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -58,7 +67,11 @@ internal sealed class LeaderLink(
                 var leader = await SearchAsync(stopping);
                 if (announced != leader.Node)
                     MembershipLog.Leader(logger, announced = leader.Node);
-                for (var found = leader; found is not null; found = await GreetAsync(found.Address, found, stopping))
+                for (
+                    var found = leader;
+                    found is not null;
+                    found = await GreetAsync(client, found.Address, found, stopping)
+                )
                 {
                     _leader = found with { Lost = lost.Token };
                     Heard?.Invoke(found.Version);
@@ -103,18 +116,18 @@ internal sealed class LeaderLink(
     /// <summary>A silent address does not delay the greetings to others.</summary>
     private async Task<Found> SearchAsync(CancellationToken stopping)
     {
-        var asking = new Dictionary<string, Task<Found?>>(StringComparer.Ordinal);
+        var asking = new Dictionary<(ClusterClient By, string Address), Task<Found?>>();
         var untilComplaint = new TimeBudget(time, QuietSearch);
         _problems.Clear();
         while (true)
         {
             foreach (
-                var address in addresses
-                    .Near.Select(entry => entry.Address)
-                    .Concat(seeds)
-                    .Where(address => !asking.ContainsKey(address))
+                var (by, address) in addresses
+                    .Near.Select(entry => (client, entry.Address))
+                    .Concat(seeds.Select(seed => (addresses.BoundAt(seed).Count > 0 ? anyNode : client, seed)))
+                    .Where(way => !asking.ContainsKey(way))
             )
-                asking.Add(address, GreetAsync(address, null, stopping));
+                asking.Add((by, address), GreetAsync(by, address, null, stopping));
             var pause = Task.Delay(SearchInterval, time, stopping);
             while (asking.Count > 0 && await Task.WhenAny([pause, .. asking.Values]) != pause)
             {
@@ -141,11 +154,12 @@ internal sealed class LeaderLink(
         }
     }
 
+    /// <param name="by">The way.</param>
     /// <param name="address">Whom to greet.</param>
     /// <param name="last">Its last answer as the leader; null during a search.</param>
     /// <param name="stopping">The process ends.</param>
     /// <returns>Null unless the leader has answered.</returns>
-    private async Task<Found?> GreetAsync(string address, Found? last, CancellationToken stopping)
+    private async Task<Found?> GreetAsync(ClusterClient by, string address, Found? last, CancellationToken stopping)
     {
         var greeting = greet();
         if (last is not null)
@@ -154,13 +168,15 @@ internal sealed class LeaderLink(
                 KnownVersion = last.Version,
                 Addresses = last.HasSameAddresses ? null : greeting.Addresses,
             };
-        var (answer, problem) = await client.TryAsync(address, Calls.Greet, greeting, stopping);
+        var (answer, problem) = await by.TryAsync(address, Calls.Greet, greeting, stopping);
         _problems[address] =
             answer is null ? problem
             : addresses.IsFar(answer.Sender.Region) ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
             : $"node {answer.Sender.Node} answers";
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
+        if (answer?.ShutOut is { } removals)
+            shutOut.Entries = removals;
         return answer is { Version: { } version }
             ? new Found(
                 answer.Sender.Node,

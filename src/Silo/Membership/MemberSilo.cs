@@ -4,6 +4,7 @@ using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Membership.Leading;
 using GrainDb.Silo.Trust;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
@@ -67,6 +68,14 @@ internal static class MemberSilo
             {
                 var meta = services.GetRequiredService<MetaCache>();
                 member.StateOf = node => meta.Current?.FindNode(node)?.State;
+                member.Nodes = () =>
+                    [
+                        .. (meta.Current?.Nodes ?? []).Select(row => new CatalogNode(
+                            row.Name,
+                            row.Incarnation,
+                            row.State == NodeState.Removed
+                        )),
+                    ];
                 member.IsStranger = node =>
                     member.StateOf(node) is { } state ? state == NodeState.Removed : meta.Age < CurrentFor;
                 return Task.CompletedTask;
@@ -79,7 +88,8 @@ internal static class MemberSilo
             tls.LocalServerCertificateSelector = (_, _) => member.Certificate.Certificate;
             tls.LocalClientCertificateSelector = (_, _, _, _, _) => member.Certificate.Certificate;
             tls.RemoteCertificateMode = RemoteCertificateMode.RequireCertificate;
-            tls.RemoteCertificateValidation = (_, _, errors) => ClusterTrust.Accepts(errors);
+            tls.RemoteCertificateValidation = (certificate, _, errors) =>
+                ClusterTrust.Accepts(errors) && !member.ShutOut.Refuses(certificate);
             tls.OnAuthenticateAsServer = (_, options) =>
                 member.Trust.Apply((SslServerAuthenticationOptions)options.SslServerAuthenticationOptions);
             tls.OnAuthenticateAsClient = (_, options) =>

@@ -48,6 +48,7 @@ public static class ProcessTelemetry
                     TimeProvider.System,
                     services.GetRequiredService<ILogger<ExportFailures>>()
                 ))
+                .AddView(SeriesLimits.Of)
                 .AddPrometheusExporter();
             if (settings.HasCollector("METRICS"))
                 metrics.AddOtlpExporter(exporter => Configure(exporter, settings, "METRICS"));

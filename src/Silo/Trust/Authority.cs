@@ -1,3 +1,4 @@
+using System.Formats.Asn1;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -66,11 +67,20 @@ internal sealed record Authority(string Certificate, string Key)
     /// </param>
     /// <param name="hosts">Names and addresses under which clients reach the node.</param>
     /// <param name="now">The time.</param>
-    public string Issue(string node, byte[] publicKey, IEnumerable<string> hosts, DateTimeOffset now)
+    /// <param name="incarnation">The node's data directory; null if the node does not tell it.</param>
+    public string Issue(
+        string node,
+        byte[] publicKey,
+        IEnumerable<string> hosts,
+        DateTimeOffset now,
+        Guid? incarnation = null
+    )
     {
         using var issuer = X509Certificate2.CreateFromPem(Certificate, Key);
         var subject = new X500DistinguishedNameBuilder();
         subject.AddCommonName(node);
+        if (incarnation is { } id)
+            subject.Add(CertificateHolder.IncarnationOid, id.ToString(), UniversalTagNumber.PrintableString);
         var request = new CertificateRequest(
             subject.Build(),
             PublicKey.CreateFromSubjectPublicKeyInfo(publicKey, out _),

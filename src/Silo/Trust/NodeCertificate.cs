@@ -46,13 +46,14 @@ internal sealed class NodeCertificate
     }
 
     /// <summary>
-    /// Whether the node should get a new one: a month of this one is over, or it has other host names. So a node can be
-    /// down for eleven months.
+    /// Whether the node should get a new one: a month of this one is over, or it has other host names or another
+    /// incarnation. So a node can be down for eleven months.
     /// </summary>
-    public bool IsDue(IReadOnlyList<string> hosts, DateTimeOffset now)
+    public bool IsDue(IReadOnlyList<string> hosts, Guid? incarnation, DateTimeOffset now)
     {
         var wanted = Authority.AlternativeNames(hosts);
         return End - now < Authority.NodeLifetime - TimeSpan.FromDays(30)
+            || (CertificateHolder.Of(Certificate).Incarnation is { } named && named != incarnation)
             || Certificate.Extensions[wanted.Oid!.Value!]?.RawData.AsSpan().SequenceEqual(wanted.RawData) != true;
     }
 }

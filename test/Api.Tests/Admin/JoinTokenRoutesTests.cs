@@ -119,6 +119,16 @@ public sealed class JoinTokenRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_audit_log_shows_that_it_cut_a_long_path()
+    {
+        var path = $"{Path}/{new string('x', 2000)}";
+
+        using var response = await _server.SendAsync(HttpMethod.Delete, path);
+
+        Assert.Equal([$"revokeJoinToken {path[..1023]}… 404 "], await AuditLinesAsync());
+    }
+
+    [Fact]
     public async Task An_operator_cannot_manage_tokens()
     {
         await SignInAsync(Role.Operator);

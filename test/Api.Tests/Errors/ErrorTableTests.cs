@@ -48,6 +48,7 @@ public sealed class ErrorTableTests
     [InlineData("too_many_siblings", 409, "notApplied")]
     [InlineData("conflict_not_found", 404, "notApplied")]
     [InlineData("overloaded", 429, "notApplied")]
+    [InlineData("memory_full", 503, "notApplied")]
     [InlineData("unavailable", 503, "notApplied")]
     [InlineData("outcome_unknown", 504, "unknown")]
     [InlineData("corruption", 500, "unknown")]

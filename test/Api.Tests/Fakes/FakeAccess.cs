@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Tests.Fakes;
 
@@ -24,6 +25,8 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
     public ConcurrentQueue<AuditEntry> Ended { get; } = [];
 
     public ApiKey? Find(string id) => Array.Find(_known, key => key.Id == id);
+
+    public bool Owns(string id, TransactionId transaction) => TransactionOwner.IsMarked(transaction, id);
 
     public Task<IReadOnlyList<ApiKey>> RefreshAsync(CancellationToken cancellationToken)
     {

@@ -35,6 +35,36 @@ public sealed class IdempotencyRoutesTests : IAsyncLifetime
         Assert.Equal(2, (await _server.GetJsonAsync("/v1/history/default/a")).GetProperty("versions").GetArrayLength());
     }
 
+    [Theory]
+    [InlineData("15000ms", 15)]
+    [InlineData("2m", 120)]
+    [InlineData("121s", null)]
+    [InlineData("0s", null)]
+    [InlineData("soon", null)]
+    public async Task A_lifetime_reaches_the_store_or_is_refused(string lifetime, int? seconds)
+    {
+        var answer = await SendAsync(HttpMethod.Put, "/v1/kv/default/a", "one", with: request =>
+            request.Headers.Add(IdempotencyKey.LifetimeHeader, lifetime)
+        );
+
+        Assert.Equal(seconds is null ? HttpStatusCode.BadRequest : HttpStatusCode.Created, answer.StatusCode);
+        Assert.Equal(seconds, (int?)_server.Store.LastStamp?.Lifetime.TotalSeconds);
+    }
+
+    [Theory]
+    [InlineData("GET")]
+    [InlineData("DELETE")]
+    public async Task A_lifetime_without_a_key_is_refused(string method)
+    {
+        var answer = await SendAsync(new HttpMethod(method), "/v1/kv/default/a", with: request =>
+        {
+            request.Headers.Remove(IdempotencyKey.Header);
+            request.Headers.Add(IdempotencyKey.LifetimeHeader, "15s");
+        });
+
+        Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
+    }
+
     [Fact]
     public async Task A_condition_that_held_is_not_asked_again()
     {

@@ -95,6 +95,33 @@ public sealed class SplitClusterTests : IAsyncLifetime
     }
 
     [LongFact]
+    public async Task A_node_whose_old_disk_comes_back_gives_what_only_that_has_and_gets_new_replicas()
+    {
+        var client = await _cluster.CreateEventualAsync("back", ConflictPolicy.Siblings);
+        Assert.Null((await client.PutAsync(0, "deleted", "v", EventualLevel.All)).Failure);
+        var (data, aside) = (Path.Combine(_directory.Path, "Silo_2"), Path.Combine(_directory.Path, "aside"));
+        _network.Isolate("Silo_2", _cluster.Silos.Keys, CutKind.BlackHole);
+        Assert.Null((await client.PutAsync(2, "alone", "v", EventualLevel.One)).Failure);
+        _cluster.Crash(2);
+        Directory.Move(data, aside);
+        await _cluster.RestartAsync(2);
+        await _cluster.UntilAgreedAsync("back");
+        await _cluster.RefreshViewsAsync();
+        Assert.Null((await client.DeleteAsync(0, "deleted", EventualLevel.Quorum)).Failure);
+
+        await _cluster.StopAsync(2);
+        Directory.Delete(data, recursive: true);
+        Directory.Move(aside, data);
+        await _cluster.RestartAsync(2);
+
+        var ranges = await _cluster.UntilAgreedAsync("back");
+        await _cluster.RefreshViewsAsync();
+        Assert.All(ranges, range => Assert.Equal(3, range.Descriptor.Generation));
+        Assert.Equal(["v"], await client.ValuesAsync(2, "alone", EventualLevel.One));
+        Assert.Empty(await client.ValuesAsync(2, "deleted", EventualLevel.One));
+    }
+
+    [LongFact]
     public async Task A_node_that_lost_its_disk_is_rebuilt_without_false_siblings_and_without_what_was_deleted()
     {
         var client = await _cluster.CreateEventualAsync("wiped", ConflictPolicy.Siblings);

@@ -69,6 +69,7 @@ internal sealed class FakeRanges
             new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
+            new RecordFormats(() => true),
             Time,
             NullLogger<ReplicaHost>.Instance
         );
@@ -134,6 +135,9 @@ internal sealed class FakeRanges
 
     /// <summary>What every node says of a transaction: nothing, as long as it leads no range.</summary>
     public TransactionMemories Memories { get; set; } = new(Timestamp.Zero, IsAborted: false, []);
+
+    /// <summary>Each search for a transaction: <c>find</c> or <c>fence</c>, and the ranges if named.</summary>
+    public List<string> Searches { get; } = [];
 
     public FakeMetaLeader Meta { get; }
 
@@ -222,9 +226,20 @@ internal sealed class FakeRanges
                 nameof(INodeGrain.ReportAsync) => Task.FromResult(
                     new NodeReport("", [ReportOf(Left), ReportOf(Right)])
                 ),
-                nameof(INodeGrain.FindTransactionAsync) => Task.FromResult(Ranges.Memories),
+                nameof(INodeGrain.FindTransactionAsync) => Search("find"),
+                nameof(INodeGrain.FenceTransactionAsync) => Search("fence"),
+                nameof(INodeGrain.SearchTransactionAsync) => Search(
+                    $"{((bool)args![2]! ? "fence" : "find")} {string.Join(' ', (RangeId[])args[1]!)}"
+                ),
                 var other => throw new NotSupportedException(other),
             };
+
+        private Task<TransactionMemories> Search(string what)
+        {
+            lock (Ranges.Searches)
+                Ranges.Searches.Add(what);
+            return Task.FromResult(Ranges.Memories);
+        }
 
         private ReplicaReport ReportOf(RangeId range) =>
             new()
@@ -486,6 +501,12 @@ internal sealed class FakeMetaLeader : SilentRange
                 RecordFormat = NodeRow.CurrentRecordFormat,
             }
         );
+        Interfere();
+    }
+
+    public void Put<T>(string key, T row)
+    {
+        _rows[key] = MetaRows.Encode(row);
         Interfere();
     }
 

@@ -110,15 +110,11 @@ public sealed class NodeStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_of_a_database_gives_no_replica_away()
+    public async Task A_node_of_a_database_gives_no_replica_away_and_does_not_tell_the_whole_id()
     {
         await using var node = await StartAsync("node2");
-        node.Storage.JoinDatabase(Guid.NewGuid());
-        Assert.Contains(
-            "belongs to database",
-            node.Storage.OfferMetaReplica(Replica).Refusal,
-            StringComparison.Ordinal
-        );
+        node.Storage.JoinDatabase(new Guid("0a1b2c3d-1111-4222-8333-444444444444"));
+        Assert.Equal("node node2 belongs to database 0a1b2c3d", node.Storage.OfferMetaReplica(Replica).Refusal);
     }
 
     [Fact]

@@ -162,6 +162,10 @@ internal static class TestedCluster
         /// <summary>From now on the node's files stay as they are.</summary>
         public void CrashFiles(int node) => GrainDbCluster.FilesOf(cluster.Nodes[node]).Crash();
 
+        /// <summary>Sets what the disk of a node reports as free; null for the truth.</summary>
+        public void SetFreeBytes(int node, long? bytes) =>
+            GrainDbCluster.FilesOf(cluster.Nodes[node]).ReportedFreeBytes = bytes;
+
         /// <summary>The disk of a node takes nothing for a while.</summary>
         public void FailWrites(int node, bool fail) =>
             GrainDbCluster.FilesOf(cluster.Nodes[node]).Disturbance = !fail

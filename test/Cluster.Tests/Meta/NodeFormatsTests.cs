@@ -12,6 +12,11 @@ public sealed class NodeFormatsTests
 {
     private const string Today =
         """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1"""
+        + ""","state":"Active","http":null,"recordFormat":8}""";
+
+    /// <summary>As release 5468e57a writes it.</summary>
+    private const string Last =
+        """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1"""
         + ""","state":"Active","http":null,"recordFormat":7}""";
 
     /// <summary>As release 1969709 writes it.</summary>
@@ -25,6 +30,15 @@ public sealed class NodeFormatsTests
         Assert.True(View(Today).AllNodesKnow(NodeRow.CurrentRecordFormat));
         Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.PreparesExpiry));
         Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.BothKeyForms));
+    }
+
+    [Fact]
+    public void Terms_and_signatures_are_not_used_beside_the_last_release()
+    {
+        Assert.True(InUse(Today).LogsStampTerms);
+        Assert.False(InUse(Today, Last).LogsStampTerms);
+        Assert.Equal((true, false), (InUse(Today).SignsTransactions, InUse(Today, Last).SignsTransactions));
+        Assert.False(View(Today).LogsStampTerms); // a node that already votes may have no row yet
     }
 
     [Fact]
@@ -69,6 +83,12 @@ public sealed class NodeFormatsTests
         MetaSnapshot.FromRows([
             .. RowsOf(Today, Earlier),
             Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("planned", IsOff: false) { Lost = lost })),
+        ]);
+
+    private static MetaSnapshot InUse(params string[] nodes) =>
+        MetaSnapshot.FromRows([
+            Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, NextRangeId: 2, 1))),
+            .. RowsOf(nodes)[1..],
         ]);
 
     private static MetaSnapshot View(params string[] nodes) => MetaSnapshot.FromRows(RowsOf(nodes));

@@ -185,6 +185,19 @@ public sealed class RangeStatusTests
         Assert.NotNull(MissingCopies.Find(Status(), reports));
     }
 
+    [Fact]
+    public void A_look_does_not_search_the_list_of_a_node_for_each_range()
+    {
+        ReplicaReport[] list = [Report("n1", 0, 0, null, ReplicaState.Broken).Report with { Detail = "damaged" }];
+        var reports = new NodeReports(new Dictionary<string, NodeReport?> { ["n1"] = new("", list) });
+
+        Array.Clear(list);
+
+        var status = RangeStatusBuilder.Build(Descriptor, KeyspaceFamily.Strong, reports);
+        Assert.Equal("damaged", status.Replicas[0].Detail);
+        Assert.Null(MissingCopies.FindOn("n1", status, reports));
+    }
+
     private static Said Leader(int[] current, int[] behind) =>
         Report("n1", epoch: 5, lsn: 42, null, leads: true)
             .With(report =>
@@ -225,8 +238,8 @@ public sealed class RangeStatusTests
     private static RangeStatus Build(params Said[] said) =>
         RangeStatusBuilder.Build(Descriptor, KeyspaceFamily.Strong, ReportsOf(said));
 
-    private static Dictionary<string, NodeReport?> ReportsOf(Said[] said) =>
-        said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report]));
+    private static NodeReports ReportsOf(Said[] said) =>
+        new(said.ToDictionary(replica => replica.Node, NodeReport? (replica) => new NodeReport("", [replica.Report])));
 
     private sealed record Said(string Node, ReplicaReport Report)
     {

@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Nodes;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -77,6 +78,8 @@ public sealed class LeaderTransferTests
             ranges.Live,
             ranges.Silent,
             sizes: null!,
+            new CopyRoom(ranges.Cache, ranges.Live, ranges.Silent, ranges.Grains, ranges.Time),
+            majorities: null!,
             ranges.Grains,
             silo: null!,
             ranges.Time

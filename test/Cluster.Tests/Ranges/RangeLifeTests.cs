@@ -3,6 +3,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -33,6 +34,28 @@ public sealed class RangeLifeTests
         var read = await cluster.GetAsync(0, "default", "k");
         Assert.Equal(written.Version, read.Version);
         Assert.Equal("v", Encoding.UTF8.GetString(read.Value.Span));
+    }
+
+    [LongFact]
+    public async Task A_range_that_left_memory_before_its_retention_had_passed_gives_its_space_back()
+    {
+        using var directory = new TestDirectory();
+        var storage = new StorageOptions { ShortestCollectionInterval = TimeSpan.FromSeconds(1) };
+        await using var cluster = await GrainDbCluster.StartAsync(directory, [1], storage);
+        var keyspace = new KeyspaceDescriptor { Name = "short", Retention = KeyspaceLimits.MinRetention };
+        await cluster.Keyspaces(0).CreateAsync(keyspace, TestContext.Current.CancellationToken);
+        for (var round = 0; round < 6; round++)
+            Assert.Null((await cluster.PutAsync(0, "short", "k", new string('x', 900_000))).Failure);
+        Assert.Null((await cluster.PutAsync(0, "short", "k", "small")).Failure);
+        var range = (await StatusAsync(cluster, "short")).Descriptor.Id;
+        var usual = storage.UnloadIdleAfter;
+
+        storage.UnloadIdleAfter = TimeSpan.FromMilliseconds(200);
+        await cluster.UntilAsync(() => Task.FromResult(cluster.Service<ReplicaHost>(0).FindOpen(range) is null));
+        storage.UnloadIdleAfter = usual; // a new leader waits a minute before it collects
+
+        await cluster.UntilAsync(() => Task.FromResult(cluster.Service<NodeStorage>(0).FileBytes(range) < 500_000));
+        Assert.Equal("small", Encoding.UTF8.GetString((await cluster.GetAsync(0, "short", "k")).Value.Span));
     }
 
     [LongFact]

@@ -214,13 +214,18 @@ public sealed class ForcedFailoverTests
         Assert.Contains("bank", backup.Keyspaces);
     }
 
-    private static async Task<GrainDbCluster> StartAsync(int nodes, string readers)
+    internal static async Task<GrainDbCluster> StartAsync(
+        int nodes,
+        string readers,
+        Action<ISiloBuilder>? configure = null
+    )
     {
         var cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],
                 Nodes = nodes,
+                ConfigureNode = configure,
                 Patience = Hanging.Limit,
             }
         );
@@ -255,18 +260,18 @@ public sealed class ForcedFailoverTests
         return cluster;
     }
 
-    private static MetaSnapshot ViewOf(ClusterNode node) => node.Services.GetRequiredService<MetaCache>().Current!;
+    internal static MetaSnapshot ViewOf(ClusterNode node) => node.Services.GetRequiredService<MetaCache>().Current!;
 
-    private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node, string keyspace) =>
+    internal static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node, string keyspace) =>
         ViewOf(node).FindKeyspace(keyspace)!.Ranges;
 
-    private static Timestamp TimestampOf(string text) =>
+    internal static Timestamp TimestampOf(string text) =>
         new(ulong.Parse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
 
     private static string Confirmation(Timestamp upTo) =>
         $$"""{"mode":"forced","to":"us","acceptLossAfter":"{{upTo}}"}""";
 
-    private static Task UntilReadersHaveAsync(GrainDbCluster cluster, ClusterNode asked, Timestamp version) =>
+    internal static Task UntilReadersHaveAsync(GrainDbCluster cluster, ClusterNode asked, Timestamp version) =>
         cluster.UntilAsync(() =>
             Task.FromResult(
                 ViewOf(asked)
@@ -374,7 +379,7 @@ public sealed class ForcedFailoverTests
     }
 
     /// <summary>Waits for the meta range's election.</summary>
-    private static async Task<JsonElement> PreviewAsync(GrainDbCluster cluster, ClusterNode us)
+    internal static async Task<JsonElement> PreviewAsync(GrainDbCluster cluster, ClusterNode us)
     {
         await cluster.UntilAsync(() =>
             us.Services.GetRequiredService<MetaCache>().TryRefreshAsync(Hanging.Limit, Token)
@@ -382,7 +387,7 @@ public sealed class ForcedFailoverTests
         return await JsonAsync(us, HttpMethod.Post, Failover, """{"mode":"forced","to":"us"}""");
     }
 
-    private static async Task<string> ForceAsync(
+    internal static async Task<string> ForceAsync(
         GrainDbCluster cluster,
         ClusterNode us,
         Timestamp upTo,
@@ -518,7 +523,7 @@ public sealed class ForcedFailoverTests
         return await read.Content.ReadAsStringAsync(Token);
     }
 
-    private static async Task<HttpResponseMessage> SendAsync(
+    internal static async Task<HttpResponseMessage> SendAsync(
         ClusterNode node,
         HttpMethod method,
         string path,
@@ -533,7 +538,7 @@ public sealed class ForcedFailoverTests
         return await node.Http.SendAsync(request, Token);
     }
 
-    private static async Task<JsonElement> JsonAsync(
+    internal static async Task<JsonElement> JsonAsync(
         ClusterNode node,
         HttpMethod method,
         string path,

@@ -1,10 +1,12 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Records;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -170,7 +172,92 @@ public sealed class ForcedPlanTests
     }
 
     [Fact]
-    public void A_range_in_a_split_has_no_source()
+    public void Both_parts_of_a_split_begin_from_the_old_reader_which_stays_for_them()
+    {
+        var reader = Split(isDivided: true);
+
+        Switch();
+
+        var view = View;
+        Assert.Empty(view.Splits);
+        Assert.Equal(
+            [(1L, 1L, reader), (5L, 1L, reader)],
+            view.Successions.Select(row => (row.Range.Id.Value, row.Holder.Value, row.Source)).OrderBy(row => row.Item1)
+        );
+        Assert.Equal([6L, 7L], view.FindDependents(reader.Id).Select(range => range.Id.Value).Order());
+    }
+
+    [Fact]
+    public void A_split_that_has_not_divided_its_range_is_forgotten()
+    {
+        Split(isDivided: false);
+
+        Switch();
+
+        Assert.Null(View.FindRange(new(5)));
+        Assert.Equal(
+            "us/"u8.ToArray(),
+            View.FindSuccession(new(1)) is { } row ? View.FindRange(row.Successor)!.End : null
+        );
+    }
+
+    [Fact]
+    public void A_replica_lists_the_lost_writes_of_an_upper_part_that_it_still_has()
+    {
+        var voter = View.FindRange(new(1))!.Replicas[0];
+        var reader = Split(isDivided: true);
+
+        Switch();
+
+        Assert.Equal([1L, 5L], Listed(reader, hasUnfinishedSplit: false));
+        Assert.Equal([1L, 5L], Listed(voter, hasUnfinishedSplit: true));
+        Assert.Equal([1L], Listed(voter, hasUnfinishedSplit: false));
+
+        IEnumerable<long> Listed(ReplicaDescriptor replica, bool hasUnfinishedSplit) =>
+            ReplacedReplicas
+                .FindListed(View, View.FindSuccession(new(1))!, replica.Id, hasUnfinishedSplit)
+                .Select(range => range.Id.Value)
+                .Order();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_voter_keeps_the_upper_part_although_the_switch_removes_the_row_of_the_split(bool isDivided)
+    {
+        var voter = View.FindRange(new(1))!.Replicas[0];
+        Split(isDivided);
+
+        Switch();
+
+        Assert.Empty(View.Splits);
+        Assert.False(MayRemoveUpperPart(voter));
+    }
+
+    [Fact]
+    public void Only_voters_remove_the_upper_part_when_the_new_range_is_led()
+    {
+        var voter = View.FindRange(new(1))!.Replicas[0];
+        var reader = Split(isDivided: true);
+        Assert.False(MayRemoveUpperPart(voter));
+
+        Apply([MetaChange.Delete(MetaRows.SplitKey(new(1)))]);
+
+        Assert.Equal((true, false), (MayRemoveUpperPart(voter), MayRemoveUpperPart(reader)));
+    }
+
+    [Fact]
+    public void A_range_in_a_split_is_not_failed_over_without_its_upper_part()
+    {
+        Split(isDivided: true);
+        var lower = new ReaderSnapshots(new(1), View.FindRange(new(1))!.Readers![0], default, default, _upTo, _upTo);
+
+        Assert.Empty(new ForcedPlan(View, Request with { LeaveOut = [5] }).Readers);
+        Assert.Equal(5L, Assert.Single(new ForcedPlan(View, Request).FindMissed([lower])).Id.Value);
+    }
+
+    [Fact]
+    public void A_range_in_a_split_has_no_source_while_a_node_knows_no_earlier_copies()
     {
         Apply([
             MetaChange.Put(
@@ -268,12 +355,40 @@ public sealed class ForcedPlanTests
             _node.Clock
         );
 
+    /// <summary>Splits range 5 off range 1 while ap is cut off.</summary>
+    /// <returns>The reader of range 1.</returns>
+    private ReplicaDescriptor Split(bool isDivided)
+    {
+        Apply([
+            .. View.Nodes.Select(row =>
+                MetaChange.Put(MetaRows.NodeKey(row.Name), row with { RecordFormat = NodeRow.GuardsCopies })
+            ),
+        ]);
+        var range = View.FindRange(new(1))!;
+        var split = SplitRow.Plan(View, range, [1], range.Replicas, new Epoch(1), name => name != "ap1");
+        Apply([
+            MetaChange.Put(MetaRows.CatalogKey, View.Catalog with { NextRangeId = 6 }),
+            MetaChange.Put(MetaRows.SplitKey(range.Id), split),
+            .. isDivided ? split.Divide(View, range, default) : [],
+        ]);
+        return range.Readers![0];
+    }
+
+    private bool MayRemoveUpperPart(ReplicaDescriptor replica) =>
+        SplitFilling.MayRemove(
+            View,
+            new(1),
+            replica.Id,
+            new SplitCodec.Head(2, new byte[] { 1 }, new(5), RangeConfiguration.Unknown)
+        );
+
     /// <summary>Fails over while us1 is down.</summary>
     private void Switch()
     {
         var plan = new ForcedPlan(View, Request);
         var sources = plan
-            .Readers.Select(found => new ReaderSnapshots(found.Range, found.Reader, default, default, _upTo, _upTo))
+            .Readers.Concat(plan.PartReaders.Select(found => (Range: found.Part.Id, found.Reader)))
+            .Select(found => new ReaderSnapshots(found.Range, found.Reader, default, default, _upTo, _upTo))
             .ToList();
         var (catalog, rows) = plan.Switch(
             new OperationRow("f1", OperationKind.Failover, null, default),

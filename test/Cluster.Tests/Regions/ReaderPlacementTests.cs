@@ -29,6 +29,11 @@ public sealed class ReaderPlacementTests
     [InlineData("eu", "", "", "")] // the region has a voter
     [InlineData("us", "us1", "us1:down", "")]
     [InlineData("us", "us1 ap1", "", "-ap1")]
+    [InlineData("ap", "us1", "ap2:down", "+ap1")]
+    [InlineData("ap", "us1 ap1", "ap1:behind", "")]
+    [InlineData("ap", "us1", "ap1:lost ap2:lost", "")] // the only other copy
+    [InlineData("ap", "us1", "us1:wiped ap2:down", "+ap1 -us1")]
+    [InlineData("", "us1", "", "-us1")]
     [InlineData("us", "us1", "us1:wiped us2:down", "+us1 -us1")]
     [InlineData("us", "us1", "us1:lost", "+us2 -us1")]
     [InlineData("us", "us1", "us1:lost us2:lost", "")] // the region is cut off
@@ -43,6 +48,71 @@ public sealed class ReaderPlacementTests
         string conditions,
         string step
     ) => Assert.Equal(step, Step(Catalog("eu", regions, readers, conditions), conditions));
+
+    [Theory]
+    [InlineData("us", "", "us1:earlier", "+us1")]
+    [InlineData("us", "", "us2:earlier", "+us2")]
+    [InlineData("us", "us1", "us1:earlier us1:behind", "")]
+    [InlineData("us", "us1", "us1:earlier", "~us1")]
+    [InlineData("ap", "ap1", "us1:earlier ap1:behind", "")]
+    [InlineData("ap", "ap1", "us1:earlier", "~us1")]
+    [InlineData("", "", "us1:earlier", "~us1")]
+    public void An_earlier_copy_gets_a_reader_beside_it_and_stays_until_it_is_replaced(
+        string regions,
+        string readers,
+        string conditions,
+        string step
+    ) => Assert.Equal(step, Step(Catalog("eu", regions, readers, conditions), conditions));
+
+    [Theory]
+    [InlineData("eu", "us1", "", "eu1")]
+    [InlineData("ap", "us1", "", "eu1")] // until ap has its reader
+    [InlineData("", "us1", "", "")]
+    [InlineData("eu", "us1", "eu1:lost", "")]
+    [InlineData("eu", "us1 eu2", "", "")]
+    public void The_last_voter_that_leaves_a_region_becomes_its_reader(
+        string regions,
+        string voters,
+        string conditions,
+        string readers
+    )
+    {
+        var snapshot = Catalog("us", regions, readers: "us1", conditions);
+        Assert.Equal(
+            Names(readers).Select(On),
+            ReaderPlacement.AfterVoters(snapshot, snapshot.FindRange(Range)!, [.. Names(voters).Select(On)])
+        );
+    }
+
+    [Theory]
+    [InlineData("", 0, true)]
+    [InlineData("us1", 0, true)]
+    [InlineData("us1", 1000, false)]
+    public void A_range_is_unhealthy_without_a_complete_reader(string readers, long snapshotAt, bool isUnhealthy)
+    {
+        var snapshot = Catalog("eu", "us", readers);
+        var reports = Nodes.ToDictionary(
+            node => node,
+            NodeReport? (node) =>
+                new(
+                    "",
+                    [
+                        new()
+                        {
+                            Range = Range,
+                            Replica = On(node).Id,
+                            State = ReplicaState.Member,
+                            Snapshot = Timestamp.FromParts(snapshotAt, 0),
+                        },
+                    ]
+                )
+        );
+
+        var status = RangeStatusBuilder.BuildAll(snapshot, snapshot.Ranges, new(reports!)).Single();
+
+        Assert.Equal(isUnhealthy, RangeStatusBuilder.IsUnhealthy(status));
+        Assert.Equal(isUnhealthy ? "us" : null, status.LacksReadersIn?.Single());
+    }
 
     [Fact]
     public void A_reader_in_the_new_home_stays_until_it_votes() =>
@@ -120,7 +190,9 @@ public sealed class ReaderPlacementTests
         ).Next();
         return string.Join(
             ' ',
-            step.Add.Select(node => $"+{node}").Concat(step.Remove.Select(reader => $"-{reader.Node}"))
+            step.Add.Select(node => $"+{node}")
+                .Concat(step.Remove.Select(reader => $"-{reader.Node}"))
+                .Concat(step.Release.Select(copy => $"~{copy.Replica.Node}"))
         );
     }
 
@@ -149,6 +221,12 @@ public sealed class ReaderPlacementTests
                     new RangeDescriptor(Range, "shop", [], null, 1, [On("eu1")])
                     {
                         Readers = [.. Names(readers).Select(On)],
+                        EarlierCopies =
+                        [
+                            .. Nodes
+                                .Where(node => Is(node, "earlier"))
+                                .Select(node => new EarlierCopy(new(9), new(node, Guid.NewGuid()))),
+                        ],
                     }
                 )
             ),

@@ -99,6 +99,6 @@ public sealed class TransactionSearchTests
         );
         var transaction = new TransactionId(_ranges.Clock.Now(), 1);
         _ranges.Time.Advance(age + TimeSpan.FromSeconds(1));
-        return await search.FindDecisionAsync(transaction, Patience, TestContext.Current.CancellationToken);
+        return await search.FindDecisionAsync(transaction, null, Patience, TestContext.Current.CancellationToken);
     }
 }

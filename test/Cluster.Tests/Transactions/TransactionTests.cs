@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -111,6 +112,42 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         var begun = await _cluster.Transactions(0).BeginAsync(options, GrainDbCluster.Timeout, CancellationToken.None);
 
         Assert.True(begun.Id.Began > seen);
+    }
+
+    [Fact]
+    public async Task A_session_token_that_the_clock_refuses_begins_no_transaction()
+    {
+        var options = new TransactionOptions(null, ReadOnly: false, default, TransactionLimits.DefaultDuration)
+        {
+            Seen = _cluster.Service<Engine.Time.HybridLogicalClock>(0).Now().Add(TimeSpan.FromHours(1)),
+        };
+
+        var begun = await _cluster.Transactions(0).BeginAsync(options, GrainDbCluster.Timeout, CancellationToken.None);
+
+        Assert.Equal((ErrorCode.InvalidRequest, Outcome.NotApplied), (begun.Failure?.Code, begun.Failure?.Outcome));
+    }
+
+    /// <summary>An unanswered write of an article names such a transaction, and its client asks for it.</summary>
+    [Fact]
+    public async Task A_transaction_of_the_database_itself_has_a_signed_id()
+    {
+        var request = new TransactRequest { Writes = [_client.Increment("n", 1)] };
+
+        var result = await _cluster
+            .Service<Grains.Transactions.SystemTransactions>(0)
+            .TransactAsync(request, GrainDbCluster.Timeout, CancellationToken.None);
+
+        Assert.Null(result.Failure);
+        var snapshot = _cluster.Service<Grains.Meta.MetaCache>(0).Current!;
+        var names = snapshot.Nodes.Select(node => node.Name);
+        Assert.True(
+            TransactionOwner.IsSigned(
+                result.Transaction,
+                snapshot.Catalog.DatabaseId,
+                names,
+                [TransactionOwner.Internal]
+            )
+        );
     }
 
     [Fact]
@@ -353,7 +390,12 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
             await _cluster.UntilAsync(async () =>
             {
                 Assert.Equal("1", await _client.GetAsync(0, "a")); // only a range that has a leader is searched
-                view = await search.FindDecisionAsync(transaction, GrainDbCluster.Timeout, CancellationToken.None);
+                view = await search.FindDecisionAsync(
+                    transaction,
+                    null,
+                    GrainDbCluster.Timeout,
+                    CancellationToken.None
+                );
                 return view is not { Status: TransactionStatus.Unknown };
             });
             Assert.Equal(

@@ -40,6 +40,7 @@ export function logicCases() {
         assert.equal(healthOf({ replicas: inStates('member', 'member', 'behind') }), 'under-replicated');
         assert.equal(healthOf({ replicas: inStates('member', 'unreachable', 'behind') }), 'unavailable');
         assert.equal(healthOf({ replicas: inStates('member'), lacksReplicas: true }), 'under-replicated');
+        assert.equal(healthOf({ replicas: inStates('member'), lacksReadersIn: ['us'] }), 'under-replicated');
     });
 
     test('the verdict is good only if every source has answered', () => {

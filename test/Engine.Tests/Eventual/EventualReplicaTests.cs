@@ -52,6 +52,22 @@ public sealed class EventualReplicaTests
     }
 
     [Fact]
+    public void A_conflict_that_newer_ones_push_out_is_counted_once()
+    {
+        var rig = ReplicaRig.New(ConflictPolicy.LastWriterWins);
+        using var dropped = new CountedDrops(DropInstruments.Conflicts);
+        for (var key = 0; key < 5; key++)
+        {
+            rig.Write(ReplicaRig.Put($"k{key}", new string('v', ConflictLog.MaxBytes / 5)));
+            Merge(rig, $"k{key}", StateOf(Other, 5, rig.Read($"k{key}").NewestTimestamp.Next, "b"));
+        }
+
+        var again = rig.Restart(rig.Disk.AfterProcessKill());
+
+        Assert.Equal((4, 1L), (again.Replica.GetConflicts(Lsn.Zero, 10).Count, dropped.Sum));
+    }
+
+    [Fact]
     public void A_restart_finds_states_standing_conflicts_and_tree()
     {
         var rig = ReplicaRig.New(ConflictPolicy.LastWriterWins);

@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Eventual;
@@ -87,7 +88,10 @@ internal sealed class EventualTrio
                 beginning,
                 ReplicaRig.Small,
                 GroupCommitOptions.Default
-            ),
+            )
+            {
+                Memory = new MemoryGuard(replica.Node, long.MaxValue),
+            },
             _disks[replica.Node],
             Clocks[replica.Node],
             _work.Enqueue
@@ -161,6 +165,17 @@ internal sealed class EventualTrio
                     Configuration,
                     CancellationToken.None
                 )
+        );
+
+    /// <summary>One attempt of a replica that the configuration no longer names.</summary>
+    public DepartureVerdict Depart(ReplicaDescriptor left, params string[] alsoLeaving) =>
+        Run(
+            new Departure(Replicas[left.Id], left.Node, new Links(this, left.Node), Options, Time).RunAsync(
+                Configuration,
+                Configuration,
+                alsoLeaving.Append(left.Node).ToHashSet(),
+                CancellationToken.None
+            )
         );
 
     public int? Round(string node, params string[] hintKeepers) =>

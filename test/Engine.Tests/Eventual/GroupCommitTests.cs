@@ -77,6 +77,21 @@ public sealed class GroupCommitTests : IDisposable
         Assert.Equal(Done, await RunAsync());
     }
 
+    [Fact]
+    public void An_answer_that_cannot_be_made_is_counted()
+    {
+        _ = OutOfMemory.TakeSwallowed(); // no other class of tests takes them
+        _failsAt = "begin";
+        var running = _commits.RunAsync<string>(new(1, Evaluate, _ => throw new InsufficientMemoryException()), _ =>
+            ""
+        );
+
+        _flushes.Dequeue()();
+
+        Assert.False(running.IsCompleted);
+        Assert.NotEqual(0, OutOfMemory.TakeSwallowed());
+    }
+
     private void Allocate(string step)
     {
         if (step == _failsAt)

@@ -91,6 +91,7 @@ public sealed class HintStoreTests
     public void Hints_that_grow_too_old_go_and_their_target_is_remembered()
     {
         var store = Open(NewDisk());
+        using var expired = new CountedDrops(DropInstruments.Hints);
         Keep(store, HintOf("old", 10));
         _time.Advance(TimeSpan.FromHours(2));
         Keep(store, HintOf("new", 10));
@@ -99,6 +100,7 @@ public sealed class HintStoreTests
         _time.Advance(TimeSpan.FromHours(2));
         Assert.Equal(1, Run(store.AgeAsync()));
 
+        Assert.Equal(1, expired.Sum);
         Assert.Equal(["new"], KeysOf(store.Peek(Target.Id, int.MaxValue)));
         Assert.Equal(Target, Assert.Single(store.Lost).Target);
     }

@@ -1,10 +1,12 @@
 using System.Text;
 using CsCheck;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Disks;
 using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
@@ -101,6 +103,80 @@ public sealed class RepeatedRequestTests
         Assert.Equal((first.Dot, first.Timestamp), (again.Dot, again.Timestamp));
         Assert.Equal(second.Dot, restarted.Run(restarted.Replica.WriteAsync(Increment(7), 1, Stamp("b"))).Dot);
         Assert.Equal(12, Sum(DottedSetCodec.Decode(again.State)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_full_replica_refuses_the_scope_that_filled_it_and_forgets_no_guaranteed_key(bool checkpoint)
+    {
+        var (disk, bounds) = (new FaultyFileSystem(), new IdempotencyBounds(TimeSpan.FromMinutes(1), 4000));
+        var rig = new ReplicaRig(disk, ConflictPolicy.Counter, ReplicaStanding.First, bounds);
+        LocalWrite Count(string key, uint scope) =>
+            rig.Run(rig.Replica.WriteAsync(Increment(1), 1, Stamp(key) with { Scope = scope }));
+        var first = Count("mine", scope: 1);
+        for (var i = 0; i < 50; i++)
+            Count($"other{i}", scope: 2);
+        if (checkpoint)
+            rig.Checkpoint();
+        rig.Replica.Dispose();
+        rig = new ReplicaRig(disk, ConflictPolicy.Counter, ReplicaStanding.First, bounds);
+
+        var refused = Count("more", scope: 2).Failure!;
+        Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (refused.Code, refused.Outcome));
+        Assert.Equal(first.Dot, Count("mine", scope: 1).Dot);
+        Assert.Null(Count("my next", scope: 1).Failure);
+        rig.Time.Advance(TimeSpan.FromMinutes(2));
+        Assert.Null(Count("more", scope: 2).Failure);
+    }
+
+    /// <summary>One of an earlier version guarantees nothing, and one with more room guarantees too much.</summary>
+    [Theory]
+    [InlineData(false, 1000)]
+    [InlineData(true, 5200)]
+    public void Results_of_another_coordinator_take_bounded_memory(bool isGuaranteed, int mostBytes)
+    {
+        var bounds = new IdempotencyBounds(TimeSpan.FromMinutes(1), 4000);
+        var rig = new ReplicaRig(new FaultyFileSystem(), ConflictPolicy.Counter, ReplicaStanding.First, bounds);
+        var other = new Guid(2, 0, 0, new byte[8]);
+        var at = rig.Run(rig.Replica.WriteAsync(Increment(1), 1)).Timestamp;
+        for (var i = 1u; i <= 100; i++)
+        {
+            var result = new RequestResult(Stamp($"k{i}"), new(other, i), at, Existed: false, default)
+            {
+                IsGuaranteed = isGuaranteed,
+            };
+            var merge = new MergeRequest(ReplicaRig.Id, 1, rig.Replica.Standing.Epoch, []) { Requests = [result] };
+            Assert.Equal(EventualOutcome.Done, rig.Run(rig.Replica.MergeAsync(merge)).Outcome);
+        }
+
+        Assert.InRange(rig.Replica.GetFigures().Idempotency.Bytes, mostBytes / 2, mostBytes);
+        Assert.NotNull(rig.Replica.FindRequest(new(ReplicaRig.Id, 1, "k100")).Result);
+        Assert.Equal(isGuaranteed, rig.Run(rig.Replica.WriteAsync(Increment(1), 1, Stamp("own"))).Failure is not null);
+    }
+
+    [Fact]
+    public void A_repetition_passes_on_the_terms_of_its_result()
+    {
+        var rig = ReplicaRig.New(ConflictPolicy.Counter);
+        var stamp = Stamp("a") with { Lifetime = TimeSpan.FromSeconds(15), Scope = 7 };
+        rig.Run(rig.Replica.WriteAsync(Increment(1), 1, stamp));
+
+        var again = rig.Run(rig.Replica.WriteAsync(Increment(1), 1, Stamp("a"))).Request!;
+
+        Assert.Equal((true, stamp.Lifetime, 7u), (again.IsGuaranteed, again.Stamp.Lifetime, again.Stamp.Scope));
+    }
+
+    [Fact]
+    public void An_idle_replica_gives_up_its_results_after_a_day()
+    {
+        var rig = ReplicaRig.New(ConflictPolicy.Counter);
+        rig.Run(rig.Replica.WriteAsync(Increment(1), 1, Stamp("a")));
+        rig.Time.Advance(TimeSpan.FromHours(25));
+
+        rig.Replica.ExpireRequests();
+
+        Assert.Equal(0, rig.Replica.GetFigures().Idempotency.Bytes);
     }
 
     [Fact]

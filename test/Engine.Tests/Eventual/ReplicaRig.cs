@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
@@ -18,7 +19,12 @@ internal sealed class ReplicaRig
     private readonly Queue<Action> _flushes = new();
     private Lsn _mark;
 
-    public ReplicaRig(FaultyFileSystem disk, ConflictPolicy policy, ReplicaStanding beginning)
+    public ReplicaRig(
+        FaultyFileSystem disk,
+        ConflictPolicy policy,
+        ReplicaStanding beginning,
+        IdempotencyBounds? idempotency = null
+    )
     {
         Disk = disk;
         if (!disk.DirectoryExists("/eventual"))
@@ -28,7 +34,10 @@ internal sealed class ReplicaRig
         }
 
         Replica = EventualReplica.Open(
-            new(new RangeId(7), Id, "/eventual", policy, beginning, Small, new GroupCommitOptions(1 << 20, 64)),
+            new(new RangeId(7), Id, "/eventual", policy, beginning, Small, new GroupCommitOptions(1 << 20, 64))
+            {
+                Idempotency = idempotency ?? IdempotencyBounds.Default,
+            },
             disk,
             new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset),
             _flushes.Enqueue

@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -29,10 +30,17 @@ internal sealed class RangeRig
     private static readonly Guid Incarnation = new("00000000-0000-0000-0000-000000000001");
 
     private readonly Queue<Action> _flushes = new();
+    private readonly IdempotencyBounds _idempotency;
     private byte _nonce;
 
-    public RangeRig(FaultyFileSystem disk, FakeTimeProvider time)
+    public RangeRig(
+        FaultyFileSystem disk,
+        FakeTimeProvider time,
+        RangeCapacity? capacity = null,
+        IdempotencyBounds? idempotency = null
+    )
     {
+        _idempotency = idempotency ?? IdempotencyBounds.Default;
         Disk = disk;
         Time = time;
         if (!disk.DirectoryExists(Directory))
@@ -51,10 +59,15 @@ internal sealed class RangeRig
                 {
                     FirstSegmentBytes = 4096,
                     MaxSegmentBytes = 8192,
+                    MinShrunkBytes = 16_384,
                 },
                 Bounds,
                 new RangeConfiguration([new ReplicaDescriptor("node1", Incarnation)], [])
-            ),
+            )
+            {
+                Capacity = capacity ?? RangeCapacity.Default,
+                Memory = new MemoryGuard("node1", long.MaxValue),
+            },
             disk,
             Clock
         );
@@ -104,8 +117,16 @@ internal sealed class RangeRig
 
     public Failure? StartFailure { get; }
 
-    public static RangeRig New() =>
-        new(new FaultyFileSystem(), new FakeTimeProvider(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)));
+    /// <summary>Whether all nodes can read the terms of idempotency keys.</summary>
+    public bool LogsStampTerms { get; set; } = true;
+
+    public static RangeRig New(RangeCapacity? capacity = null, IdempotencyBounds? idempotency = null) =>
+        new(
+            new FaultyFileSystem(),
+            new FakeTimeProvider(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero)),
+            capacity,
+            idempotency
+        );
 
     /// <summary>Another activation on the same node.</summary>
     public RangeLeader NewLeader() => new(Acceptor, new NoPeers(), NewOptions());
@@ -122,7 +143,11 @@ internal sealed class RangeRig
             _flushes.Enqueue,
             Time,
             Recovery
-        );
+        )
+        {
+            Idempotency = _idempotency,
+            LogsStampTerms = () => LogsStampTerms,
+        };
 
     /// <summary>Time passes, as ticks see it.</summary>
     public void Pass(TimeSpan span)
@@ -186,7 +211,7 @@ internal sealed class RangeRig
     }
 
     /// <summary>The process is killed; another one opens what is on the disk.</summary>
-    public RangeRig Restart(FaultyFileSystem disk) => new(disk, Time);
+    public RangeRig Restart(FaultyFileSystem disk) => new(disk, Time, Replica.Options.Capacity, _idempotency);
 
     /// <summary>The only voter never calls anybody.</summary>
     internal sealed class NoPeers : IReplicaTransport

@@ -193,7 +193,7 @@ public sealed class RepeatedWriteTests
     [Fact]
     public void AFloodOfWritesPushesOutOnlyFirstAttempts()
     {
-        var (memory, start) = (new LoggedWrites(), _leader.Replica.Clock.Now());
+        var (memory, start) = (new LoggedWrites(WriteMemory.MaxCount), _leader.Replica.Clock.Now());
         memory.Apply(new LoggedWrite(IdAt(0), start, Existed: false, IsRepetition: true, IsMismatch: false), start);
         for (var i = 1; i <= WriteMemory.MaxCount + 1; i++)
             memory.Apply(

@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -118,6 +119,7 @@ internal sealed class ReplicaTrio
                 {
                     Range = _range,
                     IsUnfilled = _isUnfilled,
+                    Memory = new MemoryGuard(node, long.MaxValue),
                     CheckpointBlockBytes = _checkpointBlockBytes,
                 },
                 Disks[node],

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Failover;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Tests.Ranges;
@@ -53,6 +54,34 @@ public sealed class SplittingTests
         Assert.False(Read(_new, upper, "a") is { Found: true });
         Assert.True(Write(_new, upper, "z", "3") > z);
         Assert.Equal(ErrorCode.RangeMoved, _old.Run(_old.Begin(lower, RangeRig.Put("z", "4"))).Failure!.Code);
+    }
+
+    [Fact]
+    public void AnOldReplicaIsASourceOfTheUpperPartUpToTheSplitAndUntilItRemovesIt()
+    {
+        var (leader, follower) = (Lead(_old, "node1"), _old.Replicas["node2"]);
+        Timestamp? Newest() => RangeCut.SurveyPart(follower, "node2", isImported: false, Upper)?.Newest;
+        var written = Write(_old, leader, "z", "1");
+        _old.Pass(1000);
+        Assert.True(Newest() >= written);
+
+        Assert.Null(Split(leader));
+        var lower = Lead(_old, "node1", Lower);
+        Write(_old, lower, "a", "2");
+        _old.Pass(1000);
+        var split = follower.Replica.UnfinishedSplit!;
+        Assert.Equal(split.Timestamp, Newest());
+
+        Assert.True(follower.Replica.TryFinish(split));
+        Assert.Null(Newest());
+
+        // A later split at a lower key does not bring the part back.
+        Assert.True(lower.Replica.TryFinish(lower.Replica.UnfinishedSplit!));
+        Assert.Null(_old.Run(lower.SplitAsync("c"u8.ToArray(), new RangeId(100), ReplicaTrio.Configuration)));
+        Lead(_old, "node1", Lower with { End = "c"u8.ToArray(), Generation = 3 });
+        _old.Pass(1000);
+        Assert.NotNull(follower.Replica.UnfinishedSplit);
+        Assert.Null(Newest());
     }
 
     [Fact]

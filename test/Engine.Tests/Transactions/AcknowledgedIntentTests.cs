@@ -65,6 +65,19 @@ public sealed class AcknowledgedIntentTests
     }
 
     [Fact]
+    public void An_anchor_that_stays_silent_makes_the_range_unavailable_and_is_no_conflict()
+    {
+        _rig.Range.Recovery.Anchors = _ => new TaskCompletionSource<bool>().Task;
+        _rig.Prepared(RangeRig.Put("a", "1"));
+
+        var preparing = _rig.BeginPrepare(NextWrites("a"));
+        _rig.Range.Pass(TimeSpan.FromSeconds(4));
+
+        var failure = preparing.Answered().Failure!;
+        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (failure.Code, failure.Outcome));
+    }
+
+    [Fact]
     public void A_decision_that_is_being_logged_needs_no_anchor()
     {
         var (last, prepared) = _rig.Prepared(RangeRig.Put("a", "1"));

@@ -29,7 +29,7 @@ public sealed class IdempotencyTests
         again = rig.Write(write);
         Assert.Equal((true, first.Version), (again.IsRepeated, again.Version));
         Assert.Null(rig.Value("a"));
-        Assert.Equal(first.Version, rig.Range.Replica.Transactions.Idempotency.Find(Stamp.Key)!.Version);
+        Assert.Equal(first.Version, rig.Range.Replica.Transactions.FindResult(Stamp.Key)?.Record.Version);
     }
 
     [Fact]

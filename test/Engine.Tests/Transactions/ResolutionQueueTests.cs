@@ -80,6 +80,21 @@ public sealed class ResolutionQueueTests
     }
 
     [Fact]
+    public void A_range_that_has_filled_the_queue_leaves_the_others_their_share()
+    {
+        var queue = new ResolutionQueue(SendAsync, static work => work(), _time) { MaxWaiting = 4 };
+        List<bool> Taken(RangeId range) =>
+            [
+                .. Enumerable
+                    .Range(1, 5)
+                    .Select(nonce => !queue.ResolveAsync(Decision((ulong)nonce), [range]).IsCompleted),
+            ];
+
+        Assert.Equal([true, true, true, true, false], Taken(Both[0]));
+        Assert.Equal([true, true, false, false, false], Taken(Both[1]));
+    }
+
+    [Fact]
     public void A_decision_that_waits_already_is_not_sent_twice()
     {
         var one = _queue.ResolveAsync(Decision(1), [new(1)]);

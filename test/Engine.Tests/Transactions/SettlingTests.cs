@@ -83,6 +83,31 @@ public sealed class SettlingTests
         Assert.Empty(_cluster.VersionsOf(one.Id));
     }
 
+    /// <summary>The other range has aborted, and the network may deliver the refused request again.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_overloaded_anchor_does_not_commit_when_it_has_room_again(bool hasKey)
+    {
+        var stamp = hasKey ? new IdempotencyStamp("key", 1, default) : null;
+        var one = Begin();
+        var other = ObservedTransaction.Put("z", "1", default);
+        Assert.Null(_cluster.Run(_node, () => one.WriteAsync("ordered", other, Soon, default).AsTask()));
+        Func<Task<RangeCommitResult>>? sendAgain = null;
+        _node.Reach.RefusalOfCommit = (range, request) =>
+        {
+            sendAgain = () => _node.Reach.CommitAsync(range, request, Soon).AsTask();
+            return Failure.NotApplied(ErrorCode.Overloaded, "there is no room");
+        };
+
+        var refused = _cluster.Run(_node, () => one.CommitAsync(stamp, Soon, default)).Failure!;
+        _node.Reach.RefusalOfCommit = (_, _) => null;
+        _cluster.Run(_node, sendAgain!);
+
+        Assert.Equal((ErrorCode.Overloaded, Outcome.NotApplied), (refused.Code, refused.Outcome));
+        Assert.Empty(_cluster.VersionsOf(one.Id));
+    }
+
     internal enum Cut
     {
         Requests,

@@ -73,7 +73,8 @@ internal sealed class TransactionLog
                     Work(at, keys),
                     [new RangeId(1), new RangeId(2)],
                     at,
-                    existed: _random.Next(2) == 0
+                    existed: _random.Next(2) == 0,
+                    Terms()
                 );
                 _open.Add(prepared);
                 Add(RangeRecordType.Prepare, at, Records.Encode(prepared));
@@ -105,7 +106,10 @@ internal sealed class TransactionLog
                         : [.. Enumerable.Range(2, _random.Next(1, 3)).Select(other => new RangeId(other))];
                 if (others.Length > 0)
                     _unsettled.Add(id);
-                var head = new CommitCodec.Head(id, work.Deadline, work.Idempotency, _random.Next(2) == 0, others);
+                var head = new CommitCodec.Head(id, work.Deadline, work.Idempotency, _random.Next(2) == 0, others)
+                {
+                    Terms = Terms(),
+                };
                 Add(
                     RangeRecordType.Commit,
                     at,
@@ -142,6 +146,17 @@ internal sealed class TransactionLog
 
     private void Add(byte type, Timestamp at, byte[] payload) => Entries.Add(new(type, at, payload));
 
+    /// <summary>The room is so small that records and answers are dropped.</summary>
+    private StampTerms? Terms() =>
+        _random.Next(4) == 0
+            ? null
+            : new StampTerms(
+                TimeSpan.FromMilliseconds(_random.Next(1, _random.Next(2) == 0 ? 200 : 20_000)),
+                IsBrief: _random.Next(3) == 0,
+                (uint)_random.Next(3),
+                _random.Next(500, 4000)
+            );
+
     private TransactionWork Work(Timestamp at, int[] keys) =>
         new()
         {
@@ -155,7 +170,7 @@ internal sealed class TransactionLog
             Idempotency =
                 _random.Next(2) == 0
                     ? null
-                    : new IdempotencyStamp($"stamp{_stamps++}", _stamps, new byte[_random.Next(20)]),
+                    : new IdempotencyStamp($"stamp{_stamps++}", _stamps, new byte[_random.Next(150)]),
         };
 
     private KeyWrite[] Writes(int[] keys) =>

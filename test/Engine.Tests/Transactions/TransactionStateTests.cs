@@ -126,9 +126,9 @@ public sealed class TransactionStateTests
     }
 
     [Fact]
-    public void Idempotency_records_go_oldest_first_when_there_are_too_many_bytes()
+    public void Results_without_terms_go_oldest_first_when_there_are_too_many_bytes()
     {
-        var memory = new IdempotencyMemory<StoredResult>();
+        var memory = new EarlierResults();
         var answer = new byte[TransactionLimits.MaxIdempotencyAnswerBytes];
         var fits = TransactionMemory.MaxIdempotencyBytesPerRange / (answer.Length + 5);
         for (var i = 0; i <= fits; i++)

@@ -56,6 +56,8 @@ public sealed class ClosedServer : IAsyncLifetime
         {
             ["GrainDb__LogLevel"] = "Trace",
             ["Logging__LogLevel__Default"] = "Trace",
+            ["GrainDb__IdempotencyMegabytes"] = "1",
+            ["GrainDb__IdempotencySeconds"] = "3600",
         };
         Process = GrainDbProcess.Start(
             _directory.Path,

@@ -2,7 +2,9 @@ using System.Buffers.Text;
 using System.Text;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Keys;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
@@ -163,6 +165,72 @@ public sealed class ScopeTests(ClosedServer server)
             Assert.True(reply.Status == 409, reply.Text);
             return reply.Json["keys"]!.AsArray().Select(key => (string)key!["key"]!).Order(StringComparer.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData("GET /v1/txn/@")]
+    [InlineData("POST /v1/txn/@/commit")]
+    [InlineData("POST /v1/txn/@/rollback")]
+    public async Task A_transaction_that_its_caller_has_made_up_is_not_found(string line)
+    {
+        var secret = await server.CreateAsync("writer", Scopes);
+        Assert.True(TransactionId.TryParse((await BeginAsync(secret))["/v1/txn/".Length..], out var real));
+        var earlier = real with { Began = real.Began.Add(TimeSpan.FromSeconds(-10)) };
+        var id = TransactionOwner.Mark(earlier, ClosedServer.IdOf(secret));
+
+        var reply = await server.SendAsync(secret, line.Replace("@", id.ToString(), StringComparison.Ordinal));
+
+        Assert.True(reply.Status == 404, reply.Text);
+    }
+
+    /// <summary>A transaction in one request leaves no coordinator, so its range must answer.</summary>
+    [Fact]
+    public async Task A_key_and_its_successor_find_its_commit_in_their_ranges()
+    {
+        var secret = await server.CreateAsync("writer", Scopes);
+        var successor = await server.CreateAsync("writer", Scopes);
+        const string Body = "{'writes':[{'increment':{'keyspace':'sorted','key':'c/found'}}]}";
+        const string Watch = "GET /v1/watch/sorted?prefix=c/found";
+        var cursor = (await server.SendAsync(secret, $"{Watch}&wait=0s")).Json["cursor"];
+        Assert.Equal(200, (await server.SendAsync(secret, "POST /v1/transact", Body)).Status);
+        var changes = await server.SendAsync(secret, $"{Watch}&wait=50s&from={cursor}");
+        var line = $"GET /v1/txn/{changes.Json["events"]![0]!["txnId"]}";
+
+        Assert.Equal("committed", (string?)(await server.SendAsync(secret, line)).Json["status"]);
+        await server.SendAsync(server.Admin, $"DELETE /v1/admin/keys/{ClosedServer.IdOf(secret)}");
+        Assert.Equal("committed", (string?)(await server.SendAsync(successor, line)).Json["status"]);
+    }
+
+    /// <summary>The server has 1 MiB for idempotency keys, and each record has the long key that it wrote.</summary>
+    [Fact]
+    public async Task Scopes_that_fill_the_room_for_idempotency_keys_are_refused_and_push_no_other_key_out()
+    {
+        var modest = await server.CreateAsync("writer", "'keyspaces':[{'name':'sorted','prefix':'f/'}]");
+        var greedy = await server.CreateAsync("writer", "'keyspaces':[{'name':'sorted','prefix':'g/'}]");
+        var first = await CountAsync(modest, "f/n", "first");
+        var (longKey, sent) = ("g/" + new string('x', 4000), 0);
+        Reply reply;
+        do
+        {
+            reply = await CountAsync(greedy, longKey, $"key{sent}");
+        } while (reply.Status == 200 && ++sent < 300);
+
+        Assert.Equal((429, "notApplied"), (reply.Status, (string?)reply.Json["outcome"]));
+        Assert.Contains("last 3600 s", reply.Text, StringComparison.Ordinal);
+        Assert.Equal(first.Text, (await CountAsync(modest, "f/n", "first")).Text);
+        Assert.Equal(200, (await CountAsync(modest, "f/n", "second")).Status);
+        var metrics = (await server.SendAsync(server.Admin, "GET /metrics")).Text;
+        Assert.Matches(@"graindb_idempotency_refused_total\S* 1\b", metrics);
+        Assert.Matches(@"graindb_idempotency_size_bytes\S* 9\d{5}\b", metrics);
+        await server.SendAsync(greedy, $"DELETE /v1/kv/sorted/{longKey}");
+
+        Task<Reply> CountAsync(string secret, string key, string idempotencyKey) =>
+            server.SendAsync(
+                secret,
+                "POST /v1/transact",
+                $"{{'writes':[{{'increment':{{'keyspace':'sorted','key':'{key}'}}}}]}}",
+                ("Idempotency-Key", idempotencyKey)
+            );
     }
 
     [Fact]

@@ -391,6 +391,14 @@ public sealed class ServerOptionsReaderTests
     }
 
     [Fact]
+    public void The_memory_budget_is_in_mebibytes_and_by_default_less_than_half_of_the_memory()
+    {
+        Assert.Equal(5L << 20, Read([], ("MemoryMegabytes", "5")).MemoryBudgetBytes);
+        var limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        Assert.InRange(Read([]).MemoryBudgetBytes, limit / 8, (limit / 2) - 1);
+    }
+
+    [Fact]
     public void Retained_log_and_pace_of_snapshots_and_checkpoints_are_in_mebibytes()
     {
         Assert.Equal(

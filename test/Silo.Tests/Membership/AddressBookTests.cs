@@ -30,6 +30,23 @@ public sealed class AddressBookTests
     }
 
     [Fact]
+    public void A_new_address_behind_the_same_name_spreads_and_outlives_a_copy_that_an_earlier_version_passes_on()
+    {
+        var other = new AddressBook(new("b", "b:1", 50), [new("a", "a:1", 100, Bound: "10.0.0.9")]);
+        var moved = new AddressBook(new("a", "a:1", 1, Bound: "10.0.0.2"), other.Entries);
+        var digest = moved.Digest;
+
+        foreach (var book in (AddressBook[])[other, moved])
+        {
+            book.Merge(moved.Entries);
+            book.Merge([.. moved.Entries.Select(entry => entry with { Bound = null })]);
+        }
+
+        Assert.Equal("10.0.0.2", Assert.Single(other.BoundAt("a:1")).Bound);
+        Assert.Equal(digest, moved.Digest);
+    }
+
+    [Fact]
     public void A_full_book_keeps_its_own_node()
     {
         var book = new AddressBook(

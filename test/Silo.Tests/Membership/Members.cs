@@ -2,6 +2,7 @@ using System.Diagnostics;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Membership;
+using GrainDb.Silo.Membership.Leading;
 using GrainDb.Silo.Membership.Wire;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -24,6 +25,9 @@ internal sealed class Members : IAsyncDisposable
 
     /// <summary>The node that the database has removed.</summary>
     public string? Removed { get; set; }
+
+    /// <summary>The rows of nodes that the catalog has.</summary>
+    public IReadOnlyList<CatalogNode> Rows { get; set; } = [];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -50,10 +54,11 @@ internal sealed class Members : IAsyncDisposable
         string? tokenFile = null,
         string? data = null,
         TimeProvider? time = null,
-        string? region = null
+        string? region = null,
+        string? advertise = null
     )
     {
-        var member = await StartAsync(node, through, tokenFile, data, time, region: region);
+        var member = await StartAsync(node, through, tokenFile, data, time, region: region, advertise: advertise);
         await member.JoinAsync();
         return member;
     }
@@ -66,7 +71,8 @@ internal sealed class Members : IAsyncDisposable
         TimeProvider? time = null,
         int? port = null,
         string? join = null,
-        string? region = null
+        string? region = null,
+        string? advertise = null
     )
     {
         var settings = new Dictionary<string, string>
@@ -79,6 +85,8 @@ internal sealed class Members : IAsyncDisposable
         };
         if (region is not null)
             settings["Region"] = region;
+        if (advertise is not null)
+            settings["Advertise"] = advertise;
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
         var member = await GroupMember.StartAsync(
             options,
@@ -87,6 +95,7 @@ internal sealed class Members : IAsyncDisposable
             Token
         );
         member.StateOf = name => name == Removed ? NodeState.Removed : NodeState.Active;
+        member.Nodes = () => Rows;
         lock (_running)
             _running.Add(member);
         return member;

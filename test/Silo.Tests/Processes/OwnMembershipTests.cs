@@ -112,6 +112,41 @@ public sealed class OwnMembershipTests : IDisposable
         Assert.False(File.Exists(_directory["data/a/node.json"]));
     }
 
+    [LongFact]
+    public async Task A_removed_node_stops_in_order_and_then_neither_starts_nor_reaches_a_silo()
+    {
+        var (a, b) = (new Ports(), new Ports());
+        await RunAsync(0, "init");
+        await using var first = await ReadyAsync("a", a);
+        await using var second = await ReadyAsync(
+            "b",
+            b,
+            "--join",
+            $"127.0.0.1:{a.Cluster}",
+            "--token-file",
+            "data/join.token"
+        );
+        var certificate = new NodeCertificate(
+            await File.ReadAllTextAsync(_directory["data/b/cluster/node.pem"], Token)
+        );
+        Assert.True(await IsLetInAsync(a.Silo, certificate.Certificate));
+
+        using var http = new HttpClient();
+        using var begun = await http.PostAsync(new Uri($"{a.Url}/v1/nodes/b/decommission"), content: null, Token);
+        begun.EnsureSuccessStatusCode();
+        await Membership.Members.UntilAsync(() =>
+            second.Errors.Contains("this node was removed", StringComparison.Ordinal)
+        );
+        second.Terminate();
+        await second.EndsWellAsync(Token);
+        await Membership.Members.UntilAsync(() => first.Errors.Contains("[9112]", StringComparison.Ordinal));
+
+        var refusal = await RunAsync(2, [.. b.Of("b"), "--allowed-hosts", "db.example"]);
+        Assert.Contains("node b was removed", refusal, StringComparison.Ordinal);
+        Assert.Equal(certificate.Pem, await File.ReadAllTextAsync(_directory["data/b/cluster/node.pem"], Token));
+        Assert.False(await IsLetInAsync(a.Silo, certificate.Certificate));
+    }
+
     /// <summary>A silo greets whom it has let in, and closes the connection of everybody else.</summary>
     private static async Task<bool> IsLetInAsync(int port, X509Certificate2? certificate)
     {
@@ -124,7 +159,8 @@ public sealed class OwnMembershipTests : IDisposable
                 new SslClientAuthenticationOptions
                 {
                     TargetHost = "localhost",
-                    RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=a",
+                    RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                        shown is X509Certificate2 own && NodeCertificate.NodeOf(own) == "a",
                     LocalCertificateSelectionCallback = (_, _, _, _, _) => certificate,
                 },
                 Token

@@ -18,7 +18,7 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
 
     /// <summary>These have series only where ranges have readers. <c>RegionProcessTests</c> looks them up.</summary>
     internal static IReadOnlyList<string> OfReaders { get; } =
-    ["graindb_reader_lag_seconds", "graindb_reader_lag_records"];
+    ["graindb_reader_lag_seconds", "graindb_reader_lag_records", "graindb_reader_missing"];
 
     /// <summary>These need a certificate, or backups. <c>OperatorTests</c> looks them up.</summary>
     internal static IReadOnlyList<string> OfSettings { get; } =

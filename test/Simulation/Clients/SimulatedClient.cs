@@ -61,6 +61,9 @@ internal sealed class SimulatedClient
     /// <summary>Operations that succeeded.</summary>
     public int Succeeded { get; private set; }
 
+    /// <summary>Attempts of writes that were refused for lack of memory.</summary>
+    public int RefusedForMemory { get; private set; }
+
     private async Task WorkAsync()
     {
         while (_cluster.AreClientsWorking)
@@ -148,6 +151,7 @@ internal sealed class SimulatedClient
                         leader.WriteAsync(sent)
                     );
             _answered[range] = answer is { Failure: null } ? node : null;
+            RefusedForMemory += answer is { Failure.Code: ErrorCode.MemoryFull } ? 1 : 0;
             LookAgain(answer?.Failure);
             if (attempts.Settle(answer ?? NoAnswer, out attempts) is not { } result)
             {
@@ -251,7 +255,11 @@ internal sealed class SimulatedClient
             default,
             null
         );
-        var request = new RangeWrite([write], Generation: 0) { Idempotency = _cluster.Recorder.NewStamp() };
+        var isTight = _cluster.Profile.Idempotency.IsTight;
+        var stamp = _cluster.Recorder.NewStamp();
+        if (isTight)
+            stamp = stamp with { Answer = new byte[_random.Next(200)], Scope = (uint)_random.Next(3) };
+        var request = new RangeWrite([write], Generation: 0) { Idempotency = stamp };
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
             var (range, descriptor) = _map.At(write.Key.Span);
@@ -271,7 +279,7 @@ internal sealed class SimulatedClient
                         AnsweredBy = node.Name,
                     }
                 );
-                if (_cluster.Profile.HasSplits)
+                if (_cluster.Profile.HasSplits || isTight)
                     _process.Start(() => RepeatLaterAsync(request, result.Version));
                 return;
             }
@@ -295,7 +303,9 @@ internal sealed class SimulatedClient
                 leader.WriteAsync(request with { Generation = descriptor.Generation })
             );
             LookAgain(result?.Failure);
-        } while (result is not ({ Failure: null } or { IsIdUnusable: true }) && !IsDone);
+        } while (
+            result is not ({ Failure: null or { Outcome: Outcome.Applied } } or { IsIdUnusable: true }) && !IsDone
+        );
         if (result is { Failure: null } && result.Version != written)
             _cluster.World.Fail(
                 $"a request that was carried out at {written} was carried out again at {result.Version}"

@@ -165,9 +165,13 @@ internal sealed class Director
                 if (failure is not null)
                     return;
                 foreach (var leaving in before.Except(voters))
+                {
+                    if (_cluster.Readers?.TryDemote(_range, leaving, voters) == true)
+                        continue;
                     _cluster.World.Schedule(LatestRemoval * _random.NextDouble(), owner: null, () =>
                         _cluster.Node(leaving.Node).Remove(leaving.Id)
                     );
+                }
             });
         });
     }

@@ -1,4 +1,7 @@
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Networks;
 using GrainDb.Simulation.Transactions;
@@ -22,6 +25,9 @@ internal sealed record Profile
 
     /// <summary>More than an append of a slow transfer has, and half of its largest block.</summary>
     private const long LargestPieceBytes = 8 << 10;
+
+    /// <summary>More than a run has of commits over several ranges.</summary>
+    private const int MostCommits = 1000;
 
     /// <summary>Replicas that the range begins with.</summary>
     public int Voters { get; init; } = 3;
@@ -99,6 +105,25 @@ internal sealed record Profile
 
     public ReplicationOptions Replication { get; init; } = Fast;
 
+    public WalOptions Wal { get; init; } =
+        new()
+        {
+            FirstSegmentBytes = 2048,
+            MaxSegmentBytes = 8192,
+            MinCheckpointBytes = 16 << 10,
+            ReservedFreeBytes = 0,
+        };
+
+    public GroupCommitOptions GroupCommit { get; init; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
+
+    public RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
+
+    /// <summary>Decisions that a node may have to send at a time.</summary>
+    public int MaxResolutions { get; init; } = ResolutionQueue.DefaultMaxWaiting;
+
+    /// <summary>The size of each disk while things break.</summary>
+    public long DiskBytes { get; init; } = long.MaxValue;
+
     /// <summary>The usual size of the blocks of checkpoints and snapshots.</summary>
     public int CheckpointBlockBytes { get; init; } = 256 << 10;
 
@@ -108,6 +133,13 @@ internal sealed record Profile
     /// <summary>How much longer a mended cluster may need because its transfers are slow.</summary>
     public TimeSpan TransferAllowance =>
         TimeSpan.FromSeconds(LargestTransferBytes / Replication.MaxSnapshotBytesPerSecond);
+
+    public IdempotencyProfile Idempotency { get; init; } = IdempotencyProfile.Default;
+
+    /// <summary>
+    /// How much longer it may need to settle the commits of a run: anchors send a queue's worth in a second.
+    /// </summary>
+    public TimeSpan SettlingAllowance => TimeSpan.FromSeconds(MostCommits / MaxResolutions);
 
     /// <summary>
     /// Whether clocks may be further apart than the nodes were told: then real-time order is not promised.
@@ -214,14 +246,18 @@ internal sealed record Profile
     /// <param name="random">Its own, so that the rest of the mixture does not depend on this choice.</param>
     public Profile WithAnyTransfers(Random random) =>
         Script == Script.None && random.Next(4) == 0
-            ? WithSlowTransfers(512 << random.Next(5), random) with
-            {
-                Troubles = new Dictionary<Trouble, double>(Troubles)
-                {
-                    [Trouble.Checkpoint] = Math.Max(Troubles.Values.Sum(), 1),
-                },
-            }
+            ? WithSlowTransfers(512 << random.Next(5), random).WithCheckpoints()
             : this;
+
+    /// <summary>The same, and about every other trouble is a checkpoint.</summary>
+    public Profile WithCheckpoints() =>
+        this with
+        {
+            Troubles = new Dictionary<Trouble, double>(Troubles)
+            {
+                [Trouble.Checkpoint] = Math.Max(Troubles.Values.Sum(), 1),
+            },
+        };
 
     /// <summary>A block takes up to five leases, and the leader keeps little for a follower that is away.</summary>
     private Profile WithSlowTransfers(int bytesPerSecond, Random random) =>

@@ -15,7 +15,7 @@ internal sealed class ReaderKeeper
     private readonly Random _random;
     private readonly Dictionary<SimulatedRange, List<ReplicaDescriptor>> _readers = [];
 
-    // A replica gets a vote at most once in its life.
+    // Readers that a change is giving a vote, or has given one.
     private readonly HashSet<Guid> _promoted = [];
 
     public ReaderKeeper(SimulatedCluster cluster)
@@ -30,6 +30,18 @@ internal sealed class ReaderKeeper
     /// <summary>The reader on a node that is to get a voter; null if there is none.</summary>
     public ReplicaDescriptor? Promote(SimulatedRange range, SimulatedNode node) =>
         Of(range).FirstOrDefault(reader => reader.Node == node.Name && _promoted.Add(reader.Id));
+
+    /// <summary>Makes a voter that has left the reader of its region, if that has no other replica.</summary>
+    public bool TryDemote(SimulatedRange range, ReplicaDescriptor left, IEnumerable<ReplicaDescriptor> voters)
+    {
+        var others = Of(range).Where(reader => reader != left).ToList();
+        if (voters.Concat(others).Any(other => RegionLayout.RegionOf(other.Node) == RegionLayout.RegionOf(left.Node)))
+            return false;
+        _readers[range] = [.. others, left];
+        _promoted.Remove(left.Id);
+        _cluster.Trace(_cluster.Node(left.Node), $"keeps its voter of range {range.Descriptor.Id} as a reader");
+        return true;
+    }
 
     /// <summary>Whether every region has a replica, and every reader has applied all that the leader has.</summary>
     public bool AreResting(SimulatedRange range, RangeLeader leader) =>

@@ -98,6 +98,9 @@ internal sealed class SimulatedCluster
     /// <summary>Whether troubles are still wanted; afterwards everything is mended.</summary>
     public bool AreThingsBreaking { get; set; } = true;
 
+    /// <summary>The size of a disk that no trouble fills now.</summary>
+    public long DiskBytes => AreThingsBreaking ? Profile.DiskBytes : long.MaxValue;
+
     /// <summary>Whether clients still begin something.</summary>
     public bool AreClientsWorking => AreThingsBreaking && World.Elapsed < Profile.Working;
 

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -23,6 +24,9 @@ internal sealed class SimulatedNode
     /// <summary>Longest value.</summary>
     public const int MaxValueBytes = 4096;
 
+    /// <summary>A replica that has applied nothing has not counted this yet.</summary>
+    private static readonly long EmptyStoreBytes = new MvccStore().AllocatedBytes;
+
     private readonly SimulatedCluster _cluster;
     private readonly Random _random;
     private readonly List<SimulatedReplica> _replicas = [];
@@ -34,6 +38,7 @@ internal sealed class SimulatedNode
     {
         _cluster = cluster;
         Name = $"node{number}";
+        Memory = new SimulatedMemory(Name);
         _random = cluster.World.NewRandom(Name);
         Clocks = new ClockFaults
         {
@@ -52,6 +57,8 @@ internal sealed class SimulatedNode
     public ClockFaults Clocks { get; }
 
     public FaultyFileSystem Disk { get; private set; }
+
+    public SimulatedMemory Memory { get; }
 
     /// <summary>The running process, or the last one.</summary>
     public SimulatedProcess? Process { get; private set; }
@@ -133,6 +140,7 @@ internal sealed class SimulatedNode
     public void Start()
     {
         Clear();
+        Memory.Start();
         var process = Process = new SimulatedProcess(
             _cluster.World,
             Name,
@@ -228,6 +236,10 @@ internal sealed class SimulatedNode
                 Clock,
                 (ITransactionRecovery?)Transactions ?? NoTransactionRecovery.Instance
             )
+            {
+                Idempotency = _cluster.Profile.Idempotency.Bounds,
+                LogsStampTerms = () => _cluster.World.Elapsed >= _cluster.Profile.Idempotency.UpgradedAfter,
+            }
         );
         _leaders.Add(leader);
         await using var ticks = Clock.CreateTimer(_ => Tick(leader), null, TickInterval, TickInterval);
@@ -315,6 +327,19 @@ internal sealed class SimulatedNode
         }
     }
 
+    /// <summary>At rest, the guard must count what the open replicas hold, and nothing else.</summary>
+    public void CheckMemory()
+    {
+        var open = _replicas.Select(replica => replica.Acceptor?.Replica).OfType<RangeReplica>().ToList();
+        var counted = open.Sum(replica => ((ILoggedReplica)replica).AllocatedBytes);
+        var versions = open.Sum(replica => replica.GetFigures().AllocatedBytes);
+        var atGuard = Memory.Guard.BytesOf(MemoryPart.Ranges);
+        if (atGuard != counted || counted < versions - (open.Count * EmptyStoreBytes))
+            _cluster.World.Fail(
+                $"memory: {Name} counts {atGuard} bytes, its replicas {counted}, and their versions take {versions}"
+            );
+    }
+
     /// <summary>Saves what every replica knows to be committed.</summary>
     public void SaveHints() => _replicas.ForEach(replica => replica.SaveHint());
 
@@ -367,6 +392,7 @@ internal sealed class SimulatedNode
     private FaultyFileSystem NewDisk(FaultyFileSystem disk)
     {
         disk.Faults = FaultOf;
+        disk.CapacityBytes = _cluster.DiskBytes;
         return disk;
     }
 

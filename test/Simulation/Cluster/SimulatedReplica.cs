@@ -45,22 +45,11 @@ internal sealed class SimulatedReplica(
     public ReplicaAcceptor? Acceptor { get; private set; }
 
     private RangeReplicaOptions Options =>
-        new(
-            range.Descriptor.Id,
-            id,
-            $"/{id:N}",
-            WalOptions.Default with
-            {
-                FirstSegmentBytes = 2048,
-                MaxSegmentBytes = 8192,
-                MinCheckpointBytes = 16 << 10,
-                ReservedFreeBytes = 0,
-            },
-            new GroupCommitOptions(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64),
-            initial
-        )
+        new(range.Descriptor.Id, id, $"/{id:N}", cluster.Profile.Wal, cluster.Profile.GroupCommit, initial)
         {
+            Capacity = cluster.Profile.Capacity,
             IsUnfilled = isUnfilled,
+            Memory = node.Memory.Guard,
             CheckpointBlockBytes = cluster.Profile.CheckpointBlockBytes,
         };
 
@@ -120,10 +109,17 @@ internal sealed class SimulatedReplica(
         if (_hint is { } hint)
             SimulatedNode.Guarded(() => acceptor.TakeHint(hint));
         if (!replica.IsLoaded || acceptor.Applier.HasUnapplied)
-            cluster.World.Schedule(LongestLoad * _random.NextDouble(), node.Process, () =>
-                SimulatedNode.Guarded(acceptor.Load)
-            );
+            LoadLater(acceptor);
     }
+
+    private void LoadLater(ReplicaAcceptor acceptor) =>
+        cluster.World.Schedule(LongestLoad * _random.NextDouble(), node.Process, () =>
+        {
+            if (acceptor.Replica.ReserveLoad() is null)
+                SimulatedNode.Guarded(acceptor.Load);
+            else
+                LoadLater(acceptor);
+        });
 
     /// <summary>
     /// Fills this node's replica of a range that was split off; and forgets what left when that range is led.

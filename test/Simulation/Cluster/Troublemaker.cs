@@ -276,7 +276,9 @@ internal sealed class Troublemaker
     {
         var disk = node.Disk;
         disk.CapacityBytes = disk.UsedBytes + _random.Next(1000);
-        _world.Schedule(Some(2000), owner: null, () => disk.CapacityBytes = node.Disk.CapacityBytes = long.MaxValue);
+        _world.Schedule(Some(2000), owner: null, () =>
+            disk.CapacityBytes = node.Disk.CapacityBytes = _cluster.DiskBytes
+        );
     }
 
     private void LoseHardStates(SimulatedNode node)

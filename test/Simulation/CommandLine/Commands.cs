@@ -18,11 +18,13 @@ internal static class Commands
     private const string Usage = """
         usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
+                                  [--tiny | --no-tiny] [--histories | --no-histories]
                GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
+                                  [--tiny | --no-tiny] [--histories | --no-histories]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
-                                  [--variant X] [--course X] [--policy X]
+                                  [--variant X] [--course X] [--policy X] [--tiny | --no-tiny]
 
           --seeds N     runs N seeds on all cores; stops at the first that breaks a promise
           --from S      the first of them (1)
@@ -38,7 +40,10 @@ internal static class Commands
           --transactions     every run has clients that work in transactions; --no-transactions: none has
           --splits           in every run that follows no course ranges are split; --no-splits: in none
           --moves            in every run that follows no course nodes join and are drained; --no-moves: in none
+          --tiny             every run has tiny bounds; --no-tiny: none has. With --variant none has, unless you say so
+          --histories        in every run a client reads histories; --no-histories: in none. Likewise with --variant
           --regions          three regions with readers, delays and cuts between them; no course, and no joins or drains
+          --tiny-memory      in every run that follows no course nodes get tiny memory budgets
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -83,7 +88,12 @@ internal static class Commands
                 "--no-splits" => Take(options with { Splits = false }),
                 "--moves" => Take(options with { Moves = true }),
                 "--no-moves" => Take(options with { Moves = false }),
+                "--tiny" => Take(options with { TinyBounds = true }),
+                "--no-tiny" => Take(options with { TinyBounds = false }),
+                "--histories" => Take(options with { Histories = true }),
+                "--no-histories" => Take(options with { Histories = false }),
                 "--regions" => Take(options with { Regions = true }),
+                "--tiny-memory" => Take(options with { TinyMemory = true }),
                 "--trace" => isTracing = true,
                 "--keep-going" => keepsGoing = true,
                 _ => false,
@@ -93,7 +103,7 @@ internal static class Commands
         }
 
         Type[] lists = isEventual
-            ? [typeof(EventualFaults)]
+            ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
             :
             [
                 typeof(ReplicationFaults),
@@ -101,6 +111,7 @@ internal static class Commands
                 typeof(CoordinatorFaults),
                 typeof(SplittingFaults),
                 typeof(WriteIdFaults),
+                typeof(IdempotencyFaults),
             ];
         var list = Array.Find(lists, each => DeliberateErrors.NamesIn(each).Contains(variant));
         if (list is null && variant is not null)
@@ -114,15 +125,17 @@ internal static class Commands
         using var error = list is null ? null : DeliberateErrors.Make(list, variant);
         if (isEventual)
         {
-            return (seed is null) == (seeds is null) || options != RunOptions.Any
+            var isTiny = (list is null ? options : options.Plain()).TinyBounds;
+            return (seed is null) == (seeds is null) || options with { TinyBounds = null } != RunOptions.Any
                 ? Wrong(errors)
-                : EventualCommands.Execute(seed ?? from, seeds, course, policy, isTracing, keepsGoing, output);
+                : EventualCommands.Execute(seed ?? from, seeds, course, policy, isTiny, isTracing, keepsGoing, output);
         }
 
         if (course is not null || policy is not null)
             return Wrong(errors);
         if (list is not null)
         {
+            options = options.Plain();
             options =
                 list == typeof(SplittingFaults)
                     ? options with
@@ -132,7 +145,7 @@ internal static class Commands
                     : options with
                     {
                         Transactions = options.Transactions
-                            ?? (list == typeof(TransactionFaults) || list == typeof(CoordinatorFaults)),
+                            ?? (list != typeof(ReplicationFaults) && list != typeof(WriteIdFaults)),
                     };
         }
 

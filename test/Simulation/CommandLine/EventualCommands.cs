@@ -12,6 +12,7 @@ internal static class EventualCommands
     /// <param name="many">How many; null for the one.</param>
     /// <param name="course">The course that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
+    /// <param name="isTiny">Whether bounds are tiny; null for in some runs.</param>
     /// <param name="isTracing">Whether the one says everything that happens.</param>
     /// <param name="keepsGoing">Whether all are run, whatever they give.</param>
     /// <param name="output">Where to.</param>
@@ -21,6 +22,7 @@ internal static class EventualCommands
         int? many,
         EventualCourse? course,
         ConflictPolicy? policy,
+        bool? isTiny,
         bool isTracing,
         bool keepsGoing,
         TextWriter output
@@ -29,9 +31,9 @@ internal static class EventualCommands
         var watch = Stopwatch.StartNew();
         var results = new List<EventualRunResult>();
         if (isTracing)
-            results.Add(EventualRun.One(from, course, policy, new Trace(output)));
+            results.Add(EventualRun.One(from, course, policy, new Trace(output), isTiny));
         else
-            Run(from, many ?? 1, course, policy, keepsGoing, results);
+            Run(from, many ?? 1, course, policy, isTiny, keepsGoing, results);
         var failed = results.Where(result => result.Violations.Count > 0).OrderBy(result => result.Seed).ToList();
         foreach (
             var violation in failed.SelectMany(result =>
@@ -55,6 +57,7 @@ internal static class EventualCommands
         int many,
         EventualCourse? course,
         ConflictPolicy? policy,
+        bool? isTiny,
         bool keepsGoing,
         List<EventualRunResult> results
     ) =>
@@ -66,7 +69,7 @@ internal static class EventualCommands
             {
                 if (loop.ShouldExitCurrentIteration)
                     return;
-                var result = EventualRun.One(seed, course, policy, Trace.None);
+                var result = EventualRun.One(seed, course, policy, Trace.None, isTiny);
                 lock (results)
                 {
                     results.Add(result);

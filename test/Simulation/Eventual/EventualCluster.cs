@@ -24,13 +24,6 @@ internal sealed class EventualCluster
         World = world;
         Profile = profile;
         _random = world.NewRandom("cluster");
-        Options = new EventualOptions
-        {
-            BytesPerSecond = 64 << 20,
-            MaxBatchBytes = 400,
-            MaxLeafBytes = 20,
-            MaxTreeNodes = 8,
-        };
         Network = new SimulatedNetwork(world, answer => $"{answer}") { Faults = profile.Network };
         var perRegion = profile.Regions == 1 ? 5 : 4;
         _nodes =
@@ -69,7 +62,7 @@ internal sealed class EventualCluster
 
     public EventualProfile Profile { get; }
 
-    public EventualOptions Options { get; }
+    public EventualOptions Options => Profile.Options;
 
     public SimulatedNetwork Network { get; }
 

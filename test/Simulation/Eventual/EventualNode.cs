@@ -1,6 +1,5 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
@@ -34,6 +33,7 @@ internal sealed class EventualNode
         _cluster = cluster;
         _random = cluster.World.NewRandom(name);
         Name = name;
+        Memory = new SimulatedMemory(name);
         Clocks = new ClockFaults
         {
             Rate = 1 + (0.01 * ((2 * _random.NextDouble()) - 1)),
@@ -51,6 +51,8 @@ internal sealed class EventualNode
     public ClockFaults Clocks { get; }
 
     public FaultyFileSystem Disk { get; private set; }
+
+    public SimulatedMemory Memory { get; }
 
     public SimulatedProcess? Process { get; private set; }
 
@@ -99,6 +101,7 @@ internal sealed class EventualNode
     public void Start()
     {
         Clear();
+        Memory.Start();
         var process = Process = new SimulatedProcess(
             _cluster.World,
             Name,
@@ -114,7 +117,12 @@ internal sealed class EventualNode
         _cluster.Network.Attach(process);
         process.Run(() =>
         {
-            var options = new HintStoreOptions($"/hints-{_hintLog:N}", _hintLog, SmallLog, SmallCommits);
+            var options = new HintStoreOptions($"/hints-{_hintLog:N}", _hintLog, SmallLog, _cluster.Profile.GroupCommit)
+            {
+                Memory = Memory.Guard,
+            };
+            if (_cluster.Profile.HintBounds is var (bytes, age))
+                options = options with { MaxBytes = bytes, MaxTargetBytes = bytes / 2, MaxAge = age };
             Hints = HintStore.Open(options, Disk, Timestamps, Schedule);
             foreach (var id in _planned.Keys.ToList())
                 Open(id);
@@ -234,8 +242,6 @@ internal sealed class EventualNode
             ReservedFreeBytes = 0,
         };
 
-    private static GroupCommitOptions SmallCommits { get; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
-
     private PartitionConfiguration Candidates(EventualLevel level) =>
         RegionRouting.Candidates(View, View.RegionOf(Name), level);
 
@@ -313,6 +319,8 @@ internal sealed class EventualNode
         while (true)
         {
             await Task.Delay(TimeSpan.FromSeconds(0.2 + _random.NextDouble()), Clock);
+            if (_cluster.Profile.HintBounds is not null)
+                await Hints!.AgeAsync();
             var handoff = new Handoff(Hints!, Transport, _ => View, _cluster.Options, Clock);
             foreach (var target in Hints!.Targets)
                 await handoff.RunAsync(target, CancellationToken.None);
@@ -346,8 +354,12 @@ internal sealed class EventualNode
                 _cluster.Profile.Policy,
                 _planned[id],
                 SmallLog,
-                SmallCommits
-            );
+                _cluster.Profile.GroupCommit
+            )
+            {
+                Idempotency = _cluster.Profile.Idempotency,
+                Memory = Memory.Guard,
+            };
             var replica = _replicas[id] = EventualReplica.Open(options, Disk, Timestamps, Schedule);
             _repairs[id] = new PartitionRepair(replica, Transport, _cluster.Options, Clock);
             _opened.Add(id);

@@ -1,4 +1,8 @@
+using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Eventual;
@@ -64,7 +68,51 @@ internal sealed record EventualProfile
     /// </summary>
     public bool Repeats => !Moves && !LosesDisks;
 
+    public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
+
     public TimeSpan Duration => TimeSpan.FromSeconds(20);
+
+    public EventualOptions Options { get; init; } =
+        new()
+        {
+            BytesPerSecond = 64 << 20,
+            MaxBatchBytes = 400,
+            MaxLeafBytes = 20,
+            MaxTreeNodes = 8,
+            MaxWaitingBytes = 4096,
+        };
+
+    public GroupCommitOptions GroupCommit { get; init; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
+
+    /// <summary>The room of a node for hints, and how long it keeps one; null for more than a run needs.</summary>
+    public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
+
+    /// <summary>In a quarter of the runs that follow no course: the same with bounds that the run reaches.</summary>
+    /// <param name="random">Its own, so that the rest of the mixture does not depend on these choices.</param>
+    /// <param name="isTiny">Whether that is wanted; null for in some runs.</param>
+    public EventualProfile WithAnyBounds(Random random, bool? isTiny)
+    {
+        var isDrawn = random.Next(4) == 0; // always, so that --tiny repeats such a run
+        if (Course is not (EventualCourse.None or EventualCourse.Regions) || !(isTiny ?? isDrawn))
+            return this;
+        var tiny = new TinyValues(random);
+        return this with
+        {
+            Options = Options with
+            {
+                MaxRefreshes = tiny.Or(Options.MaxRefreshes, most: 1),
+                MaxBatchBytes = tiny.Or(Options.MaxBatchBytes, most: 64),
+                MaxLeafBytes = tiny.Or(Options.MaxLeafBytes, most: 4),
+                MaxTreeNodes = tiny.Or(Options.MaxTreeNodes, most: 2),
+                MaxWaitingBytes = tiny.Or(Options.MaxWaitingBytes, most: 1024),
+            },
+            GroupCommit = new(
+                tiny.Or(GroupCommit.MaxPendingBytes, most: 512),
+                tiny.Or(GroupCommit.MaxPendingRecords, most: 4)
+            ),
+            HintBounds = tiny.Chooses() ? (100 * tiny.UpTo(50), TimeSpan.FromMilliseconds(100 * tiny.UpTo(50))) : null,
+        };
+    }
 
     /// <summary>Draws a run's mixture.</summary>
     /// <param name="random">The seed's.</param>

@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Eventual;
@@ -34,16 +35,30 @@ internal static class EventualRun
     /// <param name="course">The course that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
     /// <param name="trace">Told what happens.</param>
-    public static EventualRunResult One(int seed, EventualCourse? course, ConflictPolicy? policy, Trace trace)
+    /// <param name="isTiny">Whether bounds are tiny; null for in some runs.</param>
+    public static EventualRunResult One(
+        int seed,
+        EventualCourse? course,
+        ConflictPolicy? policy,
+        Trace trace,
+        bool? isTiny = false
+    )
     {
         var world = new World(seed, trace);
-        var profile = EventualProfile.Draw(world.NewRandom("profile"), course, policy);
+        var profile = EventualProfile
+            .Draw(world.NewRandom("profile"), course, policy)
+            .WithAnyBounds(world.NewRandom("bounds"), isTiny);
+        profile = profile with { Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds };
         var cluster = new EventualCluster(world, profile);
         var history = new EventualHistory(world, profile);
         List<EventualClient> clients =
         [
             .. Enumerable.Range(1, 4).Select(number => new EventualClient(cluster, history, number)),
         ];
+        if (course is null && isTiny != false && world.NewRandom("memory").Next(5) == 0)
+            SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
+                cluster.AreThingsBreaking
+            );
         world.RunUntil(() => false, profile.Duration);
         cluster.Mend();
         if (

@@ -12,7 +12,6 @@ namespace GrainDb.Simulation.Eventual;
 internal sealed class EventualTransport(EventualCluster cluster, SimulatedProcess process, Action<Action> schedule)
     : IEventualTransport
 {
-    private const int Room = 4096;
     private const int MaxBatchBytes = 512;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
@@ -116,7 +115,7 @@ internal sealed class EventualTransport(EventualCluster cluster, SimulatedProces
     private MergeLane LaneTo(ReplicaDescriptor to)
     {
         if (!_rooms.TryGetValue(to.Node, out var room))
-            _rooms.Add(to.Node, room = new MergeRoom(Room));
+            _rooms.Add(to.Node, room = new MergeRoom(cluster.Options.MaxWaitingBytes));
         return new(
             request =>
                 CallAsync(

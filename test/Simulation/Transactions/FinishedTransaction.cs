@@ -20,4 +20,7 @@ internal sealed record FinishedTransaction(
 {
     /// <summary>Whether it was told that the same request took effect before, in another transaction.</summary>
     public bool IsRepeated { get; init; }
+
+    /// <summary>What it was told if its commit met a conflict; otherwise null.</summary>
+    public string? Conflict { get; init; }
 }

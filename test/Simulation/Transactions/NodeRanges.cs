@@ -332,10 +332,7 @@ internal sealed class NodeRanges(SimulatedCluster cluster, SimulatedProcess proc
             if (
                 answer is not null
                 && ((T)answer.Result!)?.Failure
-                    is not {
-                        Outcome: Outcome.NotApplied,
-                        Code: ErrorCode.Unavailable or ErrorCode.RangeMoved or ErrorCode.Overloaded
-                    }
+                    is not { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable or ErrorCode.RangeMoved }
             )
                 return (T)answer.Result!;
             if (cluster.Catalog.Map != Map && random.Next(2) == 0)

@@ -40,7 +40,10 @@ internal sealed class NodeTransactions : ITransactionRecovery
             (range, decided) => Ranges.ResolveAsync(range, decided, ResolvePatience),
             work => process.Post(_ => work(), null),
             time
-        );
+        )
+        {
+            MaxWaiting = cluster.Profile.MaxResolutions,
+        };
         _context = new CoordinatorContext
         {
             Ranges = Ranges,

@@ -111,6 +111,14 @@ internal sealed partial class TransactionClient
                 }
             )
         );
+
+        // Nobody repeats it. Its key takes room for a moment, and must give that back.
+        if (_cluster.Profile.Idempotency.IsTight)
+        {
+            var lifetime = TimeSpan.FromMilliseconds(_random.Next(1, 3000));
+            request = request with { Idempotency = Recorder.NewStamp() with { Lifetime = lifetime } };
+        }
+
         var result = await TransactAsync(request);
         var outcome = OutcomeOf(result);
         if (outcome == OperationOutcome.Ok)

@@ -45,7 +45,28 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
                     .Check([.. recorder.Rings, .. FinalRing()], TransactionClient.Ring)
                     .Select(violation => $"{violation}")
             )
+            .Concat(FalseConflicts())
             .Concat(recorder.Finished.SelectMany(Compare));
+    }
+
+    /// <summary>
+    /// No transaction is refused for one that was acknowledged before it began. If clocks differ, that one may lie
+    /// above the snapshot; then the conflict is true. The refusal names the transaction that was in the way.
+    /// </summary>
+    private IEnumerable<string> FalseConflicts()
+    {
+        var all = cluster.Recorder.Finished;
+        var committed = all.Where(each => !each.Id.IsNone && each.Transaction.Outcome == OperationOutcome.Ok)
+            .Select(each => (Name: $"{each.Id}", each.Transaction))
+            .ToList();
+        return from refused in all
+            where refused.Conflict is not null
+            from other in committed
+            where
+                other.Transaction.Returned < refused.Transaction.Invoked
+                && other.Transaction.CommitTimestamp <= refused.ReadTimestamp
+                && refused.Conflict!.Contains(other.Name, StringComparison.Ordinal)
+            select $"conflicts: {refused.Conflict}, but it was acknowledged before: {refused.Transaction}";
     }
 
     /// <summary>
@@ -53,32 +74,12 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
     /// </summary>
     private IEnumerable<string> Overlooked()
     {
-        var acknowledged = cluster
-            .History.Snapshot()
-            .Where(operation =>
-                operation is { Outcome: OperationOutcome.Ok, Kind: not OperationKind.Read }
-                && (operation.Kind == OperationKind.Put || operation.Existed == true)
-            )
-            .Select(operation => (operation.Key, operation.Returned, operation.Version))
-            .Concat(
-                cluster
-                    .Recorder.Finished.Where(finished => finished.Transaction.Outcome == OperationOutcome.Ok)
-                    .SelectMany(finished =>
-                        finished.Written.Select(key =>
-                            (Key: key, finished.Transaction.Returned, Version: finished.Transaction.CommitTimestamp)
-                        )
-                    )
-            )
-            .ToLookup(write => write.Key, write => (write.Returned, write.Version));
+        var acknowledged = new AcknowledgedWrites(cluster);
         foreach (var finished in cluster.Recorder.Finished.Where(finished => !finished.Transaction.IsStaleRead))
         {
             foreach (var key in finished.Seen.Keys)
             {
-                var before = acknowledged[key]
-                    .Where(write => write.Returned < finished.Transaction.Invoked)
-                    .Select(write => write.Version)
-                    .DefaultIfEmpty()
-                    .Max();
+                var before = acknowledged.NewestBefore(key, finished.Transaction.Invoked);
                 if (before > finished.ReadTimestamp)
                     yield return $"real time: version {before} of {key} was acknowledged before it began, "
                         + $"and its snapshot is {finished.ReadTimestamp}: {finished.Transaction}";
@@ -138,8 +139,11 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
 
         if (
             !commit.IsZero
-            && !cluster.Profile.OutlivesMemory
-            && cluster.Ranges.All(range => replicas(range).Transactions.FindCommit(finished.Id) is null)
+            && cluster.World.Elapsed < TransactionLimits.MaxDuration + TransactionLimits.RetryWindow
+            && cluster.Ranges.All(range =>
+                replicas(range).Transactions.FindCommit(finished.Id) is null
+                && !replicas(range).Transactions.Commits.MayHaveForgotten(finished.Id)
+            )
         )
         {
             yield return $"decisions: it is there at {commit}, and nobody knows that it committed: "

@@ -28,6 +28,7 @@ internal sealed class TransactionSession
     private ClientTransaction _transaction;
     private Timestamp _readTimestamp;
     private bool _isRepeated;
+    private string? _conflict;
 
     private TransactionSession(
         SimulatedCluster cluster,
@@ -183,6 +184,8 @@ internal sealed class TransactionSession
             transactions => transactions.CommitAsync(Id, [.. _writes.Values], stamp, CommitTimeout),
             CommitTimeout + Margin
         );
+        if (result is { Failure: { Code: Interfaces.Errors.ErrorCode.TransactionConflict } conflict })
+            _conflict = conflict.Detail;
         if (result is { Failure: null })
         {
             _isRepeated = result.IsRepeated;
@@ -242,6 +245,7 @@ internal sealed class TransactionSession
         return new FinishedTransaction(Id, _transaction, _writes.Keys, _seen, _readTimestamp)
         {
             IsRepeated = _isRepeated,
+            Conflict = _conflict,
         };
     }
 

@@ -17,7 +17,7 @@ export const isReader = replica => replica.role === 'reader';
 /** The transactions that keep keys of the range locked until another region answers. */
 export const waitingForRegion = range => (range.undecided ?? []).filter(transaction => !transaction.anchorReachable);
 
-export function healthOf({ replicas, configuration, lacksReplicas }) {
+export function healthOf({ replicas, configuration, lacksReplicas, lacksReadersIn }) {
     if (replicas.every(replica => replica.state === 'unreachable')) return 'unknown';
     const working = new Set(replicas.filter(works).map(replica => replica.node));
     const hasMajority = members => members.filter(member => working.has(member.node)).length > members.length / 2;
@@ -25,7 +25,7 @@ export function healthOf({ replicas, configuration, lacksReplicas }) {
     // ones each need a majority.
     const voters = configuration?.voters.length ? configuration.voters : replicas.filter(replica => !isReader(replica));
     if (!hasMajority(voters) || (configuration?.joint && !hasMajority(configuration.outgoing))) return 'unavailable';
-    return replicas.every(works) && !lacksReplicas ? 'healthy' : 'under-replicated';
+    return replicas.every(works) && !lacksReplicas && !lacksReadersIn ? 'healthy' : 'under-replicated';
 }
 
 export function explain(range) {
@@ -35,7 +35,8 @@ export function explain(range) {
             state === 'unreachable'
                 ? `${node} does not answer`
                 : `the ${role === 'reader' ? role : 'replica'} on ${node} is ${words(state)}`,
-        );
+        )
+        .concat((range.lacksReadersIn ?? []).map(region => `${region} has no complete reader`));
     return `${CONSEQUENCES[range.health]}${causes.length > 0 ? `: ${listed(causes)}` : ''}.`;
 }
 

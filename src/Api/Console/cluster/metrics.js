@@ -8,6 +8,7 @@ const FAILURES = new Set([
     'unavailable',
     'outcome_unknown',
     'overloaded',
+    'memory_full',
     'internal',
     'corruption',
     'region_unreachable',

@@ -34,6 +34,11 @@ export function verdictOf({ nodes, ranges, stuck, requests, regions = { value: [
         const who = down.length > MAX_NAMED_NODES ? count(down.length, 'node') : listed(down);
         findings.push(['bad', `${who} ${down.length === 1 ? 'is' : 'are'} down`]);
     }
+    const full = (nodes.value ?? []).filter(node => node.memoryFull).map(node => node.name);
+    if (full.length > 0) {
+        const whose = full.length > MAX_NAMED_NODES ? count(full.length, 'node') : listed(full);
+        findings.push(['bad', `the memory of ${whose} is full`]);
+    }
     findings.push(...rangeFindings(ranges.value ?? []));
     if (stuck.error) findings.push(['bad', 'the state of the sagas is unknown']);
     else if (stuck.value?.items.length) {

@@ -21,7 +21,7 @@ internal readonly record struct EventualRequest(
     TimeSpan Timeout,
     EventualLevel Level,
     ReadOnlyMemory<byte> Context,
-    string? IdempotencyKey
+    Idempotency.SentKey? IdempotencyKey
 )
 {
     /// <summary>Parses the headers of a request whose target is parsed already.</summary>

@@ -21,6 +21,12 @@ internal sealed class ConflictLog
     /// </summary>
     public long Total { get; private set; }
 
+    /// <summary>How many were removed for lack of room since the replica was opened, also by its replay.</summary>
+    public long Dropped { get; private set; }
+
+    /// <summary>The bytes of the stored conflicts.</summary>
+    public long Bytes => _bytes;
+
     /// <summary>The stored conflicts with the LSNs of their records.</summary>
     public IEnumerable<(Lsn Lsn, byte[] Encoded)> Kept => _kept;
 
@@ -35,6 +41,7 @@ internal sealed class ConflictLog
         {
             _bytes -= _kept.First!.Value.Encoded.Length;
             _kept.RemoveFirst();
+            Dropped++;
         }
     }
 

@@ -26,6 +26,9 @@ public sealed class WriteCoordination
     /// <summary>The pause before a replica that did not take the state gets it again.</summary>
     private static readonly TimeSpan RepeatPause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long a replica counts as full before it is asked again.</summary>
+    private static readonly TimeSpan FullFor = TimeSpan.FromSeconds(1);
+
     private readonly EventualReplica _replica;
     private readonly IEventualTransport _transport;
     private readonly EventualOptions _options;
@@ -117,7 +120,11 @@ public sealed class WriteCoordination
         var started = _time.GetTimestamp();
         if (await PrepareAsync(write, idempotency, started, patience) is { } unheard)
             return EventualWriteResult.Failed(unheard) with { Coordinator = _node, Partition = _replica.Partition };
-        var local = await _replica.WriteAsync(write, _configuration.Version, idempotency);
+        var peersFull =
+            _replica.Peers.IsAnyFull && write.Kind != EventualWriteKind.Delete
+                ? await CheckPeersAsync(Left(started, patience) / 2)
+                : null;
+        var local = await _replica.WriteAsync(write, _configuration.Version, idempotency, peersFull);
         if (local.Failure is { } failure)
             return EventualWriteResult.Failed(failure) with { Coordinator = _node, Partition = _replica.Partition };
         return await SpreadAsync(write, local, Left(started, patience));
@@ -166,6 +173,50 @@ public sealed class WriteCoordination
             failure = await inquiry.CatchUpAsync(write, Left(started, patience) / 2);
         Ended = inquiry.Ended;
         return failure;
+    }
+
+    /// <summary>
+    /// Returns the refusal if the level can be met only with replicas whose memory is full; otherwise null. A refused
+    /// write brings no news of them, so an empty merge asks those that have not answered recently.
+    /// </summary>
+    private async Task<Failure?> CheckPeersAsync(TimeSpan timeout)
+    {
+        if (FindFull() is not [_, ..] full || IsMetWithout(full))
+            return null;
+        var asking = Task.WhenAll(
+            full.Where(peer => _replica.Peers.SaidFullAt(peer.Id) is { } at && _time.GetElapsedTime(at) >= FullFor)
+                .Select(AskForMemoryAsync)
+                .ToList()
+        );
+        if (!asking.IsCompleted)
+        {
+            using var enough = new CancellationTokenSource();
+            await Task.WhenAny(asking, Task.Delay(timeout, _time, enough.Token));
+            enough.Cancel(); // synchronously, unlike CancelAsync
+        }
+
+        full = FindFull();
+        return full.Count == 0 || IsMetWithout(full)
+            ? null
+            : _replica.Options.Memory.RefusalForPeers(
+                $"partition {_replica.Partition}",
+                full.Select(peer => peer.Node)
+            );
+    }
+
+    private List<ReplicaDescriptor> FindFull() =>
+        [.. _counted.All.Where(peer => _replica.Peers.SaidFullAt(peer.Id) is not null)];
+
+    private bool IsMetWithout(List<ReplicaDescriptor> full) =>
+        Levels.IsMet(_counted, _level, id =>
+            id == _replica.Id || (!full.Exists(peer => peer.Id == id) && (_sloppy || IsReachable(id)))
+        );
+
+    private async Task AskForMemoryAsync(ReplicaDescriptor peer)
+    {
+        var request = new MergeRequest(peer.Id, _configuration.Version, _replica.Standing.Epoch, []);
+        var answer = await _transport.MergeAsync(_replica.Partition, peer, request);
+        _replica.Peers.Note(peer.Id, answer?.Memory, _time);
     }
 
     /// <summary>Whether the request has already taken effect, so that it is not evaluated again.</summary>
@@ -261,6 +312,7 @@ public sealed class WriteCoordination
                 : null;
             if (answer is null)
                 return EventualReply.Timeout;
+            _replica.Peers.Note(to.Id, answer.Memory, _time);
             if (answer.Outcome == EventualOutcome.Done)
                 return EventualReply.Ok;
             if (

@@ -48,7 +48,10 @@ public sealed class WriteForwarding(
                 if (
                     result.Failure
                     is not {
-                        Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.RangeMoved,
+                        Code: ErrorCode.Unavailable
+                            or ErrorCode.Overloaded
+                            or ErrorCode.MemoryFull
+                            or ErrorCode.RangeMoved,
                         Outcome: Outcome.NotApplied
                     }
                 )

@@ -1,7 +1,9 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -26,6 +28,9 @@ public sealed class HintStore : IDisposable
     /// <summary>Most old hints that one step drops.</summary>
     private const int MaxReleased = 4096;
 
+    /// <summary>About the bytes around the key and the state of a hint in memory.</summary>
+    private const long OverheadPerHint = 300;
+
     /// <summary>The log of hints belongs to no range.</summary>
     private static readonly RangeId NoRange = new(-1);
 
@@ -35,12 +40,14 @@ public sealed class HintStore : IDisposable
     private readonly GroupCommit<HintBatch> _commits;
     private readonly Lock _gate = new();
     private readonly HintState _state = new();
+    private readonly MemoryAccount _account;
     private Lsn _applied;
     private bool _disposed;
 
     private HintStore(HintStoreOptions options, HybridLogicalClock clock, Action<Action> schedule, WriteAheadLog log)
     {
         _options = options;
+        _account = new MemoryAccount(options.Memory, MemoryPart.Hints);
         _clock = clock;
         _log = log;
         _commits = new(log, options.GroupCommit, schedule, BeginBatch, Show);
@@ -117,6 +124,7 @@ public sealed class HintStore : IDisposable
         {
             var store = new HintStore(options, clock, schedule, log);
             store.Recover();
+            store.CountMemory();
             return store;
         }
         catch
@@ -179,7 +187,13 @@ public sealed class HintStore : IDisposable
 
     /// <summary>Drops hints that are too old, and notes that their targets lack something.</summary>
     /// <returns>How many.</returns>
-    public Task<int> AgeAsync() => _commits.RunAsync<int>(new(0, Age, _ => 0), _ => 0);
+    public async Task<int> AgeAsync()
+    {
+        var dropped = await _commits.RunAsync<int>(new(0, Age, _ => 0), _ => 0);
+        if (dropped > 0)
+            DropInstruments.Hints.Add(dropped);
+        return dropped;
+    }
 
     /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>
     public bool ShouldCheckpoint() => _log.ShouldCheckpoint(Bytes);
@@ -242,8 +256,13 @@ public sealed class HintStore : IDisposable
             return;
         _disposed = true;
         _ = _commits.Close();
+        lock (_gate)
+            _account.Close();
         _log.Dispose();
     }
+
+    /// <summary>Tells the guard the present size. The caller holds the gate, or has exclusive access.</summary>
+    private void CountMemory() => _account.Set(_state.Bytes + (_state.Count * OverheadPerHint));
 
     private Task<bool> RunAsync(Action<HintBatch> change) =>
         _commits.RunAsync<bool>(
@@ -279,6 +298,7 @@ public sealed class HintStore : IDisposable
                 throw;
             }
 
+            CountMemory();
             if (!batch.Records.IsEmpty)
                 _applied = batch.Records.Last;
         }
@@ -304,6 +324,12 @@ public sealed class HintStore : IDisposable
                 HintOutcome.OverQuota,
                 $"hints take at most {_options.MaxTargetBytes} bytes for one replica and {_options.MaxBytes} in all"
             );
+        }
+
+        if (_options.Memory.Level == MemoryLevel.Exhausted)
+        {
+            batch.Lose(new(hint.Partition, hint.Target));
+            return new(HintOutcome.OverQuota, "the node's memory is full");
         }
 
         batch.Add(HintRecordType.Keep, StoredHint.Encode(_clock.Now(), hint));

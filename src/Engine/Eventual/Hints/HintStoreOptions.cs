@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
 
@@ -15,11 +16,17 @@ public sealed record HintStoreOptions(
     GroupCommitOptions GroupCommit
 )
 {
+    /// <summary>The default of <see cref="MaxBytes"/>.</summary>
+    public const long DefaultMaxBytes = 128 << 20;
+
     /// <summary>Most bytes for one replica.</summary>
     public long MaxTargetBytes { get; init; } = 32 << 20;
 
     /// <summary>Most bytes in all. They are in memory as well.</summary>
-    public long MaxBytes { get; init; } = 128 << 20;
+    public long MaxBytes { get; init; } = DefaultMaxBytes;
+
+    /// <summary>The guard of the node's memory.</summary>
+    public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
 
     /// <summary>How long a hint is kept. A replica that was away for longer is repaired as a whole.</summary>
     public TimeSpan MaxAge { get; init; } = TimeSpan.FromHours(3);

@@ -235,9 +235,11 @@ internal sealed class Exchange
                 _partner,
                 new(_partner.Id, _configuration, own.Epoch, there)
             );
-            if (_isMember || taken is not { Outcome: EventualOutcome.OldEpoch })
+            var refused = !_isMember && taken is { Outcome: EventualOutcome.OldEpoch } ? there.Length : 0;
+            if (refused == 0)
                 Taken(taken);
-            await CountStatesAsync(there, fetched: 0, sent: there.Length);
+            _report = _report with { Refused = _report.Refused + refused };
+            await CountStatesAsync(there, fetched: 0, sent: there.Length - refused);
         }
     }
 

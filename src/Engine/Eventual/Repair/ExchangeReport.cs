@@ -1,7 +1,9 @@
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>The result of one comparison of two replicas.</summary>
-/// <param name="IsComplete">Each had, at its end, everything that the other had when it began.</param>
+/// <param name="IsComplete">
+/// Each had, at its end, everything that the other had when it began, except what <see cref="Refused"/> counts.
+/// </param>
 /// <param name="Problem">Why it is not complete; empty when it is.</param>
 /// <param name="Differing">Keys that differed.</param>
 /// <param name="Fetched">States that were taken from the other one.</param>
@@ -18,6 +20,12 @@ public sealed record ExchangeReport(
     long StateBytes
 )
 {
+    /// <summary>
+    /// States of a replica that left which the other one refused as too old. They may be writes that nobody else has,
+    /// or keys whose deletion is forgotten; nothing tells them apart. Of several comparisons it is the largest number.
+    /// </summary>
+    public int Refused { get; init; }
+
     /// <summary>Adds up two results.</summary>
     public ExchangeReport Plus(ExchangeReport other)
     {
@@ -30,7 +38,10 @@ public sealed record ExchangeReport(
             Sent + other.Sent,
             TreeBytes + other.TreeBytes,
             StateBytes + other.StateBytes
-        );
+        )
+        {
+            Refused = Math.Max(Refused, other.Refused),
+        };
     }
 
     /// <summary>Nothing was compared.</summary>

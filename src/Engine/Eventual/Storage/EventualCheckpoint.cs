@@ -9,14 +9,16 @@ namespace GrainDb.Engine.Eventual;
 /// <code>
 /// u8 1 · keys, each: varint length, key · u64 LSN · varint length, state
 /// u8 2 · conflicts, each: u64 LSN · varint length, conflict
-/// u8 3 · results of requests, each: u64 LSN · varint length, result
+/// u8 3 · results of requests, each: u64 LSN · varint length, result      only of earlier versions
+/// u8 4 · results of requests, each: <see cref="KeptResult"/>
 /// </code>
 /// </summary>
 internal static class EventualCheckpoint
 {
     private const byte KeysBlock = 1;
     private const byte ConflictsBlock = 2;
-    private const byte RequestsBlock = 3;
+    private const byte EarlierRequestsBlock = 3;
+    private const byte RequestsBlock = 4;
 
     /// <summary>The position of a walk over the keys.</summary>
     public struct Cursor
@@ -58,18 +60,18 @@ internal static class EventualCheckpoint
         }
     }
 
-    /// <summary>Writes results of requests from an index on, up to about so many bytes.</summary>
-    /// <returns>The index of the first that was not written.</returns>
-    public static int WriteRequests(List<StoredRequest> requests, int from, PayloadWriter to, int bytes)
+    /// <summary>Writes the enumerator's present result and following ones, up to about so many bytes.</summary>
+    /// <returns>Whether more follow.</returns>
+    public static bool WriteRequests(IEnumerator<KeptResult> requests, PayloadWriter to, int bytes)
     {
         to.Byte(RequestsBlock);
-        for (; from < requests.Count && to.Length < bytes; from++)
+        bool more;
+        do
         {
-            to.UInt64(requests[from].Lsn.Value);
-            to.Sized(RequestResultCodec.Encode(requests[from].Result));
-        }
-
-        return from;
+            requests.Current.Write(to);
+            more = requests.MoveNext();
+        } while (more && to.Length < bytes);
+        return more;
     }
 
     /// <summary>Reads a block into the state.</summary>
@@ -78,12 +80,12 @@ internal static class EventualCheckpoint
         ReadOnlyMemory<byte> block,
         EventualStore store,
         ConflictLog conflicts,
-        IdempotencyMemory<StoredRequest> requests
+        RequestMemory requests
     )
     {
         var reader = new PayloadReader(block, "block of an eventual replica's checkpoint");
         var kind = reader.Byte();
-        if (kind is not (KeysBlock or ConflictsBlock or RequestsBlock))
+        if (kind is not (KeysBlock or ConflictsBlock or EarlierRequestsBlock or RequestsBlock))
             throw reader.Bad($"kind {kind} is not known");
         while (!reader.IsAtEnd)
         {
@@ -93,7 +95,13 @@ internal static class EventualCheckpoint
             }
             else if (kind == RequestsBlock)
             {
-                new StoredRequest(new Lsn(reader.UInt64()), RequestResultCodec.Decode(reader.Sized())).AddTo(requests);
+                requests.Restore(KeptResult.Read(reader));
+            }
+            else if (kind == EarlierRequestsBlock)
+            {
+                _ = reader.UInt64();
+                var result = RequestResultCodec.Decode(reader.Sized());
+                requests.Add(result, result.Version);
             }
             else
             {

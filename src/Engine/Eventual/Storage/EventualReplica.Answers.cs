@@ -2,6 +2,8 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
@@ -30,13 +32,24 @@ public sealed partial class EventualReplica
     /// <param name="idempotency">
     /// Makes a repeated request have one effect: it gets the stored result. Null for none.
     /// </param>
-    public Task<LocalWrite> WriteAsync(EventualWrite write, long configuration, IdempotencyStamp? idempotency = null)
+    public Task<LocalWrite> WriteAsync(EventualWrite write, long configuration, IdempotencyStamp? idempotency = null) =>
+        WriteAsync(write, configuration, idempotency, peersFull: null);
+
+    /// <summary>
+    /// The same. With <paramref name="peersFull"/>, that is the answer unless the request has a stored result.
+    /// </summary>
+    internal Task<LocalWrite> WriteAsync(
+        EventualWrite write,
+        long configuration,
+        IdempotencyStamp? idempotency,
+        Failure? peersFull
+    )
     {
         ArgumentNullException.ThrowIfNull(write);
         return _commits.RunAsync<LocalWrite>(
             new(
                 write.Key.Length + write.Value.Length,
-                batch => Write(batch, write, configuration, idempotency),
+                batch => Write(batch, write, configuration, idempotency, peersFull),
                 exception => Failed(Refused(exception))
             ),
             refusal =>
@@ -91,9 +104,7 @@ public sealed partial class EventualReplica
             return new(
                 outcome,
                 outcome == EventualOutcome.Done
-                    ? (
-                        _requests.Find(query.Key) ?? (query.OtherKey is { } other ? _requests.Find(other) : null)
-                    )?.Result
+                    ? _requests.Find(query.Key) ?? (query.OtherKey is { } other ? _requests.Find(other) : null)
                     : null
             );
         }
@@ -394,7 +405,13 @@ public sealed partial class EventualReplica
         : BrokenReason is not null ? EventualOutcome.Unable
         : EventualOutcome.Done;
 
-    private LocalWrite Write(ReplicaBatch batch, EventualWrite write, long configuration, IdempotencyStamp? idempotency)
+    private LocalWrite Write(
+        ReplicaBatch batch,
+        EventualWrite write,
+        long configuration,
+        IdempotencyStamp? idempotency,
+        Failure? peersFull
+    )
     {
         if (configuration < batch.Standing.Configuration)
             return Failed(Failure.NotApplied(ErrorCode.RangeMoved, "the partition has a newer configuration"));
@@ -413,9 +430,13 @@ public sealed partial class EventualReplica
                 );
         }
 
+        if ((CheckMemory(write, current) ?? peersFull) is { } noMemory)
+            return Failed(noMemory);
         if (WriteRefusal.WhyNotWrite(_clock) is { } ahead)
             return Failed(ahead);
         var now = _clock.Now();
+        if (idempotency is not null && WhyNoRoom(idempotency, now) is { } full)
+            return Failed(full);
         if (
             WriteEvaluator.Evaluate(Options.Policy, current, write, NextDot(batch, current), now, out var result) is
             { } failure
@@ -441,7 +462,10 @@ public sealed partial class EventualReplica
                 result.Written.Timestamp,
                 existed,
                 context
-            );
+            )
+            {
+                IsGuaranteed = true,
+            };
         if (request is not null)
             batch.Remember(request);
         return new(
@@ -458,6 +482,12 @@ public sealed partial class EventualReplica
         };
     }
 
+    private Failure? WhyNoRoom(IdempotencyStamp stamp, Timestamp now)
+    {
+        lock (_gate)
+            return _requests.WhyNoRoom(stamp, now);
+    }
+
     private RequestResult? FindRequest(ReplicaBatch batch, IdempotencyStamp stamp) =>
         FindRequest(batch, stamp.Key) ?? (stamp.OtherKey is { } other ? FindRequest(batch, other) : null);
 
@@ -466,7 +496,7 @@ public sealed partial class EventualReplica
         if (batch.FindRequest(key) is { } added)
             return added;
         lock (_gate)
-            return _requests.Find(key)?.Result;
+            return _requests.Find(key);
     }
 
     private static LocalWrite Repeated(RequestResult known, DottedSet current, long epoch) =>
@@ -483,6 +513,12 @@ public sealed partial class EventualReplica
             Request = known,
             IsRepeated = true,
         };
+
+    /// <summary>A delete of a key that is here frees memory. That of another key adds a tombstone.</summary>
+    private Failure? CheckMemory(EventualWrite write, DottedSet current) =>
+        write.Kind != EventualWriteKind.Delete ? Options.Memory.RefusalFrom(MemoryLevel.Full)
+        : current.IsEmpty ? Options.Memory.RefusalFrom(MemoryLevel.Overfull)
+        : null;
 
     private Dot NextDot(ReplicaBatch batch, DottedSet current) =>
         new(Id, EventualFaults.CounterPerKey ? current.Context[Id] + 1 : batch.Next.Value);
@@ -525,6 +561,11 @@ public sealed partial class EventualReplica
         var current = batch.Current(key);
         if (current.Covers(state))
             return null;
+        if (
+            Options.Memory.Level == MemoryLevel.Exhausted
+            && (current.IsEmpty || state.Siblings.Any(sibling => !sibling.IsTombstone))
+        )
+            return "the memory of the replica's node is full";
         var merged = ConflictRules.Merge(
             EventualFaults.KeepLaterState ? ConflictPolicy.LastWriterWins : Options.Policy,
             current,
@@ -609,5 +650,6 @@ public sealed partial class EventualReplica
     private static LocalWrite Failed(Failure failure) =>
         new(failure, default, default, default, Existed: false, Epoch: 0);
 
-    private static MergeAnswer Answer(EventualOutcome outcome, string detail) => new(outcome, detail);
+    private MergeAnswer Answer(EventualOutcome outcome, string detail) =>
+        new(outcome, detail) { Memory = Options.Memory.Level };
 }

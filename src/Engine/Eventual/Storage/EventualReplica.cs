@@ -4,6 +4,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -36,7 +37,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private readonly Lock _gate = new();
     private readonly EventualStore _store = new();
     private readonly ConflictLog _conflicts = new();
-    private readonly IdempotencyMemory<StoredRequest> _requests = new();
+    private readonly RequestMemory _requests;
+    private readonly MemoryAccount _account;
     private ReplicaStanding _standing;
     private Lsn _applied;
     private bool _isTorn;
@@ -51,8 +53,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     )
     {
         Options = options;
+        _account = new MemoryAccount(options.Memory, MemoryPart.Eventual);
         _clock = clock;
         _log = log;
+        _requests = new(options.Incarnation, options.Idempotency);
         _commits = new(log, options.GroupCommit, schedule, BeginBatch, Show);
     }
 
@@ -64,6 +68,9 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     /// <summary>Its identity, and the actor of its dots.</summary>
     public Guid Id => Options.Incarnation;
+
+    /// <summary>What the other replicas have said of their memory.</summary>
+    internal PeerMemory Peers { get; } = new();
 
     /// <summary>What recovery found.</summary>
     public WalRecovery Recovery => _log.Recovery;
@@ -109,6 +116,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         {
             var replica = new EventualReplica(options, clock, schedule, log);
             replica.Recover();
+            replica.CountMemory();
             return replica;
         }
         catch
@@ -133,7 +141,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 _store.Tree.Root,
                 _log.Status,
                 _log.Status == WalStatus.Healthy ? null : _log.StatusReason
-            );
+            )
+            {
+                Idempotency = _requests.Figures,
+            };
     }
 
     /// <summary>Conflicts that ended here after a position, oldest first.</summary>
@@ -150,6 +161,19 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     {
         lock (_gate)
             return _store.Mortal.Values.Any(stored => stored.DeadFrom <= notAfter);
+    }
+
+    /// <summary>Ends the results of requests whose time is over. Without it only a write with a key does.</summary>
+    public void ExpireRequests()
+    {
+        lock (_gate)
+        {
+            var now = _clock.Now();
+            _requests.Expire(now);
+            if (Options.Memory.Level >= MemoryLevel.Tight)
+                _requests.DropSpare(now);
+            CountMemory();
+        }
     }
 
     /// <summary>Whether the tree matches the states. If not, memory or code is at fault.</summary>
@@ -192,11 +216,12 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     long ILoggedReplica.AllocatedBytes => GetFigures().AllocatedBytes;
 
-    /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>
+    /// <summary>Whether enough was logged or deleted since the last checkpoint to write another.</summary>
     public bool ShouldCheckpoint()
     {
         lock (_gate)
-            return _log.ShouldCheckpoint(_store.Bytes);
+            return _log.ShouldCheckpoint(_store.Bytes + _requests.Figures.Bytes)
+                || _log.ShouldShrink(_store.Bytes, _applied.Next);
     }
 
     /// <summary>
@@ -216,8 +241,9 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         {
             Lsn start;
             byte[] meta;
+            long stateBytes;
             lock (_gate)
-                (start, meta) = (_applied, _standing.Encode());
+                (start, meta, stateBytes) = (_applied, _standing.Encode(), _store.Bytes);
             using var writer = _log.BeginCheckpoint(start, meta, pace);
             var block = new PayloadWriter();
             var cursor = default(EventualCheckpoint.Cursor);
@@ -244,7 +270,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             writer.WriteBlock(block.Written);
             WriteRequests(writer, block, cancellationToken);
             writer.Commit();
-            _log.TruncatePrefix(start.Next);
+            _log.Trim(stateBytes, start.Next, pace, cancellationToken);
             return start;
         }
         finally
@@ -270,24 +296,36 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             return;
         _disposed = true;
         _ = _commits.Close();
+        lock (_gate)
+            _account.Close();
         _log.Dispose();
     }
+
+    /// <summary>Tells the guard the present size. The caller holds the gate, or has exclusive access.</summary>
+    private void CountMemory() =>
+        _account.Set(
+            _store.Bytes
+                + (_store.Keys * EventualReplicaFigures.OverheadPerKey)
+                + _conflicts.Bytes
+                + _requests.Figures.Bytes
+        );
 
     /// <summary>Results that are added meanwhile are in the log.</summary>
     private void WriteRequests(CheckpointWriter writer, PayloadWriter block, CancellationToken cancellationToken)
     {
-        List<StoredRequest> kept;
+        IEnumerable<KeptResult> captured;
         lock (_gate)
         {
             ThrowIfTorn();
-            kept = [.. _requests.Capture()];
+            captured = _requests.Capture(_clock.Last);
         }
 
-        for (var done = 0; done < kept.Count; )
+        using var kept = captured.GetEnumerator();
+        for (var more = kept.MoveNext(); more; )
         {
             cancellationToken.ThrowIfCancellationRequested();
             block.Clear();
-            done = EventualCheckpoint.WriteRequests(kept, done, block, CheckpointSliceBytes);
+            more = EventualCheckpoint.WriteRequests(kept, block, CheckpointSliceBytes);
             writer.WriteBlock(block.Written);
         }
     }
@@ -309,8 +347,11 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     private void Show(ReplicaBatch batch)
     {
+        long dropped;
         lock (_gate)
         {
+            dropped = -_conflicts.Dropped;
+            _log.NoteStateBytes(_store.Bytes);
             try
             {
                 batch.Apply(_conflicts, _requests);
@@ -323,10 +364,15 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 throw;
             }
 
+            CountMemory();
             _standing = batch.Standing;
             if (!batch.Records.IsEmpty)
                 _applied = batch.Records.Last;
+            dropped += _conflicts.Dropped;
         }
+
+        if (dropped > 0)
+            DropInstruments.Conflicts.Add(dropped);
     }
 
     private void Recover()
@@ -345,6 +391,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
         foreach (var record in _log.ReplayFrom(_applied.Next))
         {
+            _log.NoteStateBytes(_store.Bytes);
             Replay(record);
             _applied = record.Lsn;
             found = true;
@@ -371,7 +418,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 _conflicts.Add(record.Lsn, record.Payload.ToArray());
                 break;
             case EventualRecordType.Request:
-                new StoredRequest(record.Lsn, RequestResultCodec.Decode(record.Payload)).AddTo(_requests);
+                _requests.Add(RequestResultCodec.Decode(record.Payload), record.Timestamp);
                 break;
             case EventualRecordType.Dismiss:
                 _conflicts.Dismiss(record.Lsn, reader.Sized(), reader.Dot());

@@ -1,3 +1,4 @@
+using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 
@@ -30,8 +31,11 @@ public sealed record EventualReplicaFigures(
     /// <summary>
     /// Bytes around each key and its state in memory: three arrays, an entry in a leaf, what is known of the state.
     /// </summary>
-    private const int OverheadPerKey = 200;
+    internal const int OverheadPerKey = 200;
 
-    /// <summary>Memory of the states, estimated.</summary>
-    public long AllocatedBytes => Bytes + (Keys * OverheadPerKey);
+    /// <summary>The results of writes with an idempotency key.</summary>
+    public IdempotencyFigures Idempotency { get; init; }
+
+    /// <summary>Memory of the states and results, estimated.</summary>
+    public long AllocatedBytes => Bytes + (Keys * OverheadPerKey) + Idempotency.Bytes;
 }

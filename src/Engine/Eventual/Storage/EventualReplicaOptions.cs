@@ -1,4 +1,6 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
@@ -24,4 +26,11 @@ public sealed record EventualReplicaOptions(
     ReplicaStanding Beginning,
     WalOptions Wal,
     GroupCommitOptions GroupCommit
-);
+)
+{
+    /// <summary>What the replica promises for idempotency keys.</summary>
+    public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
+
+    /// <summary>The guard of its node's memory.</summary>
+    public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
+}

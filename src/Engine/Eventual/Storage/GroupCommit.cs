@@ -117,6 +117,7 @@ internal sealed class GroupCommit<TBatch>
             catch (OutOfMemoryException)
             {
                 // Not even the answers could be made. Their callers run into their time limits.
+                OutOfMemory.CountSwallowed();
             }
 
             lock (_gate)
@@ -140,6 +141,7 @@ internal sealed class GroupCommit<TBatch>
         }
         catch (OutOfMemoryException)
         {
+            OutOfMemory.CountSwallowed();
             return false;
         }
     }

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Records;
-using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -17,9 +16,10 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
 {
     private readonly Dictionary<ReadOnlyMemory<byte>, (byte[]? State, Lsn Lsn)> _changed = new(KeyComparer.Instance);
     private readonly List<(Lsn Lsn, byte[] Encoded)> _conflicts = [];
-    private readonly List<StoredRequest> _requests = [];
+    private readonly List<(RequestResult Result, Timestamp Logged)> _requests = [];
     private readonly Dictionary<string, RequestResult> _requestsByKey = new(StringComparer.Ordinal);
     private readonly List<(Lsn Lsn, ReadOnlyMemory<byte> Key, Dot Winner)> _dismissed = [];
+    private Timestamp _lastLogged;
 
     /// <summary>The records.</summary>
     public WalBatch Records { get; } = new();
@@ -69,7 +69,8 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
 
     public void Remember(RequestResult request)
     {
-        _requests.Add(new(Add(EventualRecordType.Request, RequestResultCodec.Encode(request)), request));
+        Add(EventualRecordType.Request, RequestResultCodec.Encode(request));
+        _requests.Add((request, _lastLogged));
         _requestsByKey[request.Stamp.Key] = request;
     }
 
@@ -104,10 +105,10 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     }
 
     /// <summary>Makes it visible. The caller holds the replica's gate.</summary>
-    public void Apply(ConflictLog conflicts, IdempotencyMemory<StoredRequest> requests)
+    public void Apply(ConflictLog conflicts, RequestMemory requests)
     {
-        foreach (var request in _requests)
-            request.AddTo(requests);
+        foreach (var (request, logged) in _requests)
+            requests.Add(request, logged);
         foreach (var (key, (state, lsn)) in _changed)
         {
             if (state is null)
@@ -127,7 +128,8 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     private Lsn Add(byte type, ReadOnlySpan<byte> payload)
     {
         var lsn = Next;
-        Records.Add(type, flags: 0, new Epoch(1), lsn, now(), payload);
+        _lastLogged = now();
+        Records.Add(type, flags: 0, new Epoch(1), lsn, _lastLogged, payload);
         return lsn;
     }
 }

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Wal;
 /// <summary>
 /// The checkpoint files of one replica. It keeps the newest two, and the log keeps the records since the older one. So
 /// if the newest checkpoint is damaged, only the replay gets longer. While there is only one, the log keeps everything
-/// from LSN 1.
+/// from LSN 1. The two may be a checkpoint and its copy (<see cref="CopyNewest"/>).
 /// </summary>
 internal sealed class CheckpointStore
 {
@@ -19,9 +19,8 @@ internal sealed class CheckpointStore
     private readonly Guid _incarnation;
     private readonly Lock _removing;
     private readonly Lock _gate = new();
-    private readonly List<Lsn> _valid = []; // ascending; only header and footer were checked
+    private readonly List<Stored> _valid = []; // ascending; only header and footer were checked
     private readonly List<InvalidCheckpoint> _invalid = [];
-    private long _newestBytes;
     private bool _writing;
     private int _installs;
 
@@ -50,9 +49,10 @@ internal sealed class CheckpointStore
         {
             if (!WalFileNames.TryParseCheckpoint(name, out var lsn))
                 continue;
+            var path = Path.Combine(directory, name);
             using var reader = CheckpointReader.TryOpen(
                 fileSystem,
-                PathOf(lsn),
+                path,
                 range,
                 incarnation,
                 [],
@@ -61,12 +61,11 @@ internal sealed class CheckpointStore
             );
             if (reader is null)
             {
-                _invalid.Add(new(PathOf(lsn), problem));
+                _invalid.Add(new(path, problem));
                 continue;
             }
 
-            _valid.Add(lsn);
-            _newestBytes = reader.BlockBytes;
+            _valid.Add(new(lsn, path, reader.BlockBytes));
         }
     }
 
@@ -78,7 +77,7 @@ internal sealed class CheckpointStore
         get
         {
             lock (_gate)
-                return _valid.Count == 0 ? Lsn.Zero : _valid[^1];
+                return _valid.Count == 0 ? Lsn.Zero : _valid[^1].Lsn;
         }
     }
 
@@ -88,7 +87,17 @@ internal sealed class CheckpointStore
         get
         {
             lock (_gate)
-                return _valid.Count == 0 ? 0 : _newestBytes;
+                return _valid.Count == 0 ? 0 : _valid[^1].Bytes;
+        }
+    }
+
+    /// <summary>Approximate size of all valid checkpoints.</summary>
+    public long AllBytes
+    {
+        get
+        {
+            lock (_gate)
+                return _valid.Sum(stored => stored.Bytes);
         }
     }
 
@@ -98,7 +107,7 @@ internal sealed class CheckpointStore
         get
         {
             lock (_gate)
-                return _valid.Count < Kept ? Lsn.Zero : _valid[^Kept];
+                return _valid.Count < Kept ? Lsn.Zero : _valid[^Kept].Lsn;
         }
     }
 
@@ -122,7 +131,7 @@ internal sealed class CheckpointStore
         }
     }
 
-    public string PathOf(Lsn lsn) => Path.Combine(_directory, WalFileNames.Checkpoint(lsn));
+    private string PathOf(Lsn lsn) => Path.Combine(_directory, WalFileNames.Checkpoint(lsn));
 
     public CheckpointHeader Header(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlySpan<byte> meta) =>
         meta.Length <= CheckpointHeader.MaxMetaBytes
@@ -132,7 +141,50 @@ internal sealed class CheckpointStore
                 nameof(meta)
             );
 
-    public CheckpointWriter Begin(CheckpointHeader header, CheckpointOrigin origin, CheckpointPace? pace)
+    public CheckpointWriter Begin(CheckpointHeader header, CheckpointOrigin origin, CheckpointPace? pace) =>
+        Begin(header, PathOf(header.Lsn), origin, pace);
+
+    /// <summary>
+    /// Writes the checkpoint that was just committed a second time, and checks each block on the way. The copy takes
+    /// the place of the older checkpoint, so the log before them is not needed any more.
+    /// </summary>
+    /// <exception cref="DiskFullException">There is no room for the copy. Nothing has changed.</exception>
+    /// <exception cref="WalBrokenException">The checkpoint is damaged, or writing failed.</exception>
+    public void CopyNewest(CheckpointOrigin origin, CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        var path = PathOf(Newest);
+        try
+        {
+            using var source = CheckpointReader.TryOpen(
+                FileSystem,
+                path,
+                _range,
+                _incarnation,
+                [],
+                verifyBlocks: false,
+                out var problem
+            ) ?? throw new WalCorruptionException(path, 0, problem);
+            using var copy = Begin(
+                Header(source.Lsn, source.Epoch, source.Timestamp, source.Meta.Span),
+                Path.Combine(_directory, WalFileNames.CheckpointCopy(source.Lsn)),
+                origin,
+                pace
+            );
+            foreach (var block in source.ReadBlocks())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                copy.WriteBlock(block.Span);
+            }
+
+            copy.Commit();
+        }
+        catch (WalCorruptionException exception)
+        {
+            throw Broken("the checkpoint that was just written is damaged", exception);
+        }
+    }
+
+    private CheckpointWriter Begin(CheckpointHeader header, string path, CheckpointOrigin origin, CheckpointPace? pace)
     {
         var lsn = header.Lsn;
         if (lsn < Newest)
@@ -146,7 +198,7 @@ internal sealed class CheckpointStore
 
         try
         {
-            return new(this, header, origin, pace);
+            return new(this, header, path, origin, pace);
         }
         catch (Exception exception) when (exception is DiskFullException or OutOfMemoryException)
         {
@@ -168,7 +220,7 @@ internal sealed class CheckpointStore
         {
             while (_valid.Count > 0)
             {
-                var path = PathOf(_valid[^1]);
+                var path = _valid[^1].Path;
                 var reader = CheckpointReader.TryOpen(
                     FileSystem,
                     path,
@@ -179,11 +231,7 @@ internal sealed class CheckpointStore
                     out var problem
                 );
                 if (reader is not null)
-                {
-                    _newestBytes = reader.BlockBytes;
                     return reader;
-                }
-
                 _invalid.Add(new(path, problem));
                 _valid.RemoveAt(_valid.Count - 1);
             }
@@ -212,11 +260,10 @@ internal sealed class CheckpointStore
     {
         lock (_gate)
         {
-            _newestBytes = bytes;
             _installs++;
             _valid.Clear();
             _invalid.Clear();
-            _valid.Add(lsn);
+            _valid.Add(new(lsn, PathOf(lsn), bytes));
         }
     }
 
@@ -233,21 +280,20 @@ internal sealed class CheckpointStore
     {
         try
         {
-            FileSystem.Rename(temporary, PathOf(writer.Lsn));
+            FileSystem.Rename(temporary, writer.FilePath);
             FileSystem.SyncDirectory(_directory);
-            List<Lsn> superfluous;
+            List<Stored> superfluous;
             lock (_gate)
             {
                 _writing = false;
-                _valid.Remove(writer.Lsn); // replaced by one at the same LSN
-                _valid.Add(writer.Lsn);
-                _newestBytes = writer.Bytes;
+                _valid.RemoveAll(stored => stored.Path == writer.FilePath); // replaced by one at the same LSN
+                _valid.Add(new(writer.Lsn, writer.FilePath, writer.Bytes));
                 superfluous = _valid[..^Math.Min(Kept, _valid.Count)];
                 _valid.RemoveRange(0, superfluous.Count);
             }
 
-            foreach (var lsn in superfluous)
-                FileSystem.Delete(PathOf(lsn));
+            foreach (var stored in superfluous)
+                FileSystem.Delete(stored.Path);
             foreach (var invalid in Invalid)
                 DeleteInvalid(invalid);
             FileSystem.SyncDirectory(_directory);
@@ -263,11 +309,13 @@ internal sealed class CheckpointStore
     {
         lock (_gate)
         {
-            if (_valid.Count < Kept || _valid.Any(lsn => PathOf(lsn) == invalid.File))
+            if (_valid.Count < Kept || _valid.Exists(stored => stored.Path == invalid.File))
                 return;
             _invalid.Remove(invalid);
         }
 
         FileSystem.Delete(invalid.File);
     }
+
+    private readonly record struct Stored(Lsn Lsn, string Path, long Bytes);
 }

@@ -21,6 +21,7 @@ public sealed class CheckpointWriter : IDisposable
     internal CheckpointWriter(
         CheckpointStore store,
         CheckpointHeader header,
+        string path,
         CheckpointOrigin origin,
         CheckpointPace? pace
     )
@@ -29,7 +30,8 @@ public sealed class CheckpointWriter : IDisposable
         Lsn = header.Lsn;
         Origin = origin;
         _pace = pace;
-        _temporary = store.PathOf(header.Lsn) + WalFileNames.TemporarySuffix;
+        FilePath = path;
+        _temporary = path + WalFileNames.TemporarySuffix;
         _file = new(
             store.FileSystem,
             _temporary,
@@ -43,6 +45,9 @@ public sealed class CheckpointWriter : IDisposable
 
     /// <summary>Bytes of the file so far.</summary>
     public long Bytes => _file.Bytes;
+
+    /// <summary>Where the file is once it is committed.</summary>
+    internal string FilePath { get; }
 
     /// <summary>The state of the log when this checkpoint began.</summary>
     internal CheckpointOrigin Origin { get; }

@@ -51,7 +51,9 @@ public interface IWalFileSystem
     /// <summary>Deletes a file. Does nothing if it does not exist.</summary>
     void Delete(string path);
 
-    /// <summary>Atomically renames a file within its directory, replacing an existing one.</summary>
+    /// <summary>
+    /// Atomically renames a file within its directory, replacing an existing one; or a directory, to a free name.
+    /// </summary>
     void Rename(string from, string to);
 
     /// <summary>The free bytes on the volume that contains <paramref name="directory"/>.</summary>

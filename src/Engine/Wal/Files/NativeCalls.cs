@@ -58,7 +58,9 @@ internal static partial class NativeCalls
 
     public static void Rename(string from, string to)
     {
-        if (OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows() && Directory.Exists(from))
+            NativeErrors.Run("rename", from, f => Directory.Move(f, to));
+        else if (OperatingSystem.IsWindows())
             NativeErrors.Run("rename", from, f => File.Move(f, to, overwrite: true));
         else
             Check("rename", from, () => RenameUnix(from, to));

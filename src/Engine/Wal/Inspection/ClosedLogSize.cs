@@ -30,6 +30,20 @@ public static class ClosedLogSize
             });
     }
 
+    /// <summary>The size of the newest checkpoint; zero without one.</summary>
+    /// <exception cref="IOException">The directory or the file is gone meanwhile.</exception>
+    public static long OfCheckpoint(IWalFileSystem fs, string directory)
+    {
+        ArgumentNullException.ThrowIfNull(fs);
+        var newest = fs.ListFiles(directory)
+            .Where(name => WalFileNames.TryParseCheckpoint(name, out _))
+            .Max(StringComparer.Ordinal);
+        if (newest is null)
+            return 0;
+        using var file = fs.OpenRead(Path.Combine(directory, newest));
+        return file.Length;
+    }
+
     /// <summary>
     /// A segment is allocated before it is filled. Bisection finds where the zeros begin; long runs of zeros in values
     /// can mislead it.

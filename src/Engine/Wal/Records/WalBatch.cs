@@ -23,8 +23,8 @@ public sealed class WalBatch : IDisposable
 
     private const int InitialBytes = 4096;
 
-    // A larger buffer is returned to the pool, so that small batches do not keep the memory of one large value.
-    private const int RetainedBytes = 4 << 20;
+    // A larger buffer is returned to the pool, because each replica in memory has batches that nobody counts.
+    private const int RetainedBytes = 256 << 10;
 
     private byte[] _buffer = [];
     private int _end = BatchFrame.Bytes;

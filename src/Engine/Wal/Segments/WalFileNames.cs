@@ -21,6 +21,7 @@ internal static class WalFileNames
     private const string SegmentSuffix = ".log";
     private const string CheckpointPrefix = "checkpoint-";
     private const string CheckpointSuffix = ".ckpt";
+    private const string CopySuffix = ".copy"; // sorts after the checkpoint, as it was written after it
     private const int Digits = 20;
 
     public static string Segment(Lsn firstLsn) =>
@@ -29,11 +30,15 @@ internal static class WalFileNames
     public static string Checkpoint(Lsn lsn) =>
         CheckpointPrefix + lsn.Value.ToString("D20", CultureInfo.InvariantCulture) + CheckpointSuffix;
 
+    /// <summary>The name of a second file with the same content as a checkpoint.</summary>
+    public static string CheckpointCopy(Lsn lsn) => Path.ChangeExtension(Checkpoint(lsn), CopySuffix);
+
     public static bool TryParseSegment(string name, out Lsn firstLsn) =>
         TryParse(name, SegmentPrefix, SegmentSuffix, out firstLsn);
 
     public static bool TryParseCheckpoint(string name, out Lsn lsn) =>
-        TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn);
+        TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn)
+        || TryParse(name, CheckpointPrefix, CopySuffix, out lsn);
 
     public static bool IsTemporary(string name) =>
         name.EndsWith(TemporarySuffix, StringComparison.Ordinal)

@@ -66,7 +66,7 @@ internal static class HttpAnswer
                 foreach (var member in (ReadOnlySpan<string>)["detail", "reason", "title"])
                 {
                     if (document.TryGetProperty(member, out var text) && text.ValueKind == JsonValueKind.String)
-                        return Shorten($"{number}: {text.GetString()}");
+                        return SagaLimits.Shorten($"{number}: {text.GetString()}");
                 }
             }
         }
@@ -77,9 +77,6 @@ internal static class HttpAnswer
 
         return $"answered {number}";
     }
-
-    private static string Shorten(string text) =>
-        text.Length <= SagaLimits.MaxReasonLength ? text : text[..SagaLimits.MaxReasonLength];
 
     private static SagaCallResult Bug(string reason) => new(SagaCallStatus.Bug, default, reason);
 }

@@ -16,13 +16,14 @@ internal sealed class AddressBook
     private readonly string _node;
     private readonly string _address;
     private readonly string? _region;
+    private readonly string? _bound;
     private volatile NodeAddress[] _entries;
 
     /// <param name="own">This node. Its stamp is raised if the book needs that.</param>
     /// <param name="known">What it knew when it last ran.</param>
     public AddressBook(NodeAddress own, IEnumerable<NodeAddress> known)
     {
-        (_node, _address, _region, _entries) = (own.Node, own.Address, own.Region, []);
+        (_node, _address, _region, _bound, _entries) = (own.Node, own.Address, own.Region, own.Bound, []);
         Merge(known.Any(entry => entry.Node == own.Node) ? known : known.Append(own));
     }
 
@@ -39,6 +40,13 @@ internal sealed class AddressBook
     public bool IsFar(string? region) => region is not null && _region is not null && region != _region;
 
     public string? Find(string node) => Array.Find(_entries, entry => entry.Node == node)?.Address;
+
+    /// <summary>The entries with this <c>HOST:PORT</c>; none unless one of them has a bound address.</summary>
+    public List<NodeAddress> BoundAt(string address)
+    {
+        var found = _entries.Where(entry => entry.Address.Equals(address, StringComparison.OrdinalIgnoreCase)).ToList();
+        return found.Exists(entry => entry.Bound is not null) ? found : [];
+    }
 
     public void Merge(IEnumerable<NodeAddress> heard)
     {
@@ -65,9 +73,10 @@ internal sealed class AddressBook
             .OrderBy(entry => entry.Stamp)
             .ThenBy(entry => entry.Address, StringComparer.Ordinal)
             .ThenBy(entry => entry.Region, StringComparer.Ordinal)
+            .ThenBy(entry => entry.Bound, StringComparer.Ordinal) // an entry wins against its copy without it
             .Last();
-        return newest.Node == _node && (newest.Address, newest.Region) != (_address, _region)
-            ? new NodeAddress(_node, _address, newest.Stamp + 1, _region)
+        return newest.Node == _node && (newest.Address, newest.Region, newest.Bound) != (_address, _region, _bound)
+            ? new NodeAddress(_node, _address, newest.Stamp + 1, _region, _bound)
             : newest;
     }
 }

@@ -33,6 +33,34 @@ internal sealed record ClusterRecord(
     /// In the record of the first region: the founders of all further regions. None is ever taken out.
     /// </summary>
     public IReadOnlyList<RegionClaim>? Claims { get; init; }
+
+    /// <summary>
+    /// The removed nodes of all regions. They are copied from the catalog, which a leader may not have yet, and which
+    /// forgets a removal when the name is used again.
+    /// </summary>
+    public IReadOnlyList<Removal>? Removals { get; init; }
+}
+
+/// <summary>A node that was removed from the database.</summary>
+/// <param name="Node">Its name.</param>
+/// <param name="Incarnation">Its data directory.</param>
+/// <param name="NotedAt">When the group learned of it.</param>
+/// <param name="IsShutOut">Whether all ports refuse it.</param>
+/// <param name="IsNameReused">Whether another node has its name now.</param>
+internal sealed record Removal(
+    string Node,
+    Guid Incarnation,
+    DateTimeOffset NotedAt,
+    bool IsShutOut = false,
+    bool IsNameReused = false
+)
+{
+    /// <summary>
+    /// Whether a certificate is this node's. One without an incarnation is taken for its successor's if it can be.
+    /// </summary>
+    public bool Covers(CertificateHolder holder) =>
+        holder.Node == Node
+        && (holder.Incarnation is { } named ? named == Incarnation : !IsNameReused && holder.IssuedAt <= NotedAt);
 }
 
 /// <summary>A node's claim to found the group of a region.</summary>
@@ -54,7 +82,14 @@ internal sealed record FoundingFile(ClusterRecord Record, ApiKey? FirstKey);
 /// <param name="Address"><c>HOST:PORT</c>.</param>
 /// <param name="Stamp">Chosen by the node itself, higher for each new address.</param>
 /// <param name="Region">The region of its group; null if that has none.</param>
-internal sealed record NodeAddress(string Node, string Address, long Stamp, string? Region = null);
+/// <param name="Bound">The IP address that it listens on, if HOST is a name. Earlier versions drop it.</param>
+internal sealed record NodeAddress(
+    string Node,
+    string Address,
+    long Stamp,
+    string? Region = null,
+    string? Bound = null
+);
 
 /// <summary>What a node is told when it joins.</summary>
 /// <param name="Founder">As in the <see cref="ClusterRecord"/>.</param>

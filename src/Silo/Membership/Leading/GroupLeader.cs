@@ -44,12 +44,18 @@ internal sealed class GroupLeader(
     private (string Silo, long Since)? _writer;
     private volatile ClusterRecord? _record;
     private volatile Func<string, NodeState?> _stateOf = _ => null;
+    private volatile IReadOnlyList<CatalogNode> _nodes = [];
     private Timestamp _version;
     private long _ticked = time.GetTimestamp();
     private Task _burying = Task.CompletedTask;
     private Task _changingVoters = Task.CompletedTask;
+    private Task _notingRemovals = Task.CompletedTask;
 
     public ValueLeader Value => value;
+
+    /// <summary>The removed nodes that all ports refuse; null until this leader has read the record.</summary>
+    public Removal[]? ShutOut =>
+        _record is { } record ? [.. (record.Removals ?? []).Where(removal => removal.IsShutOut)] : null;
 
     /// <summary>
     /// Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.
@@ -67,6 +73,20 @@ internal sealed class GroupLeader(
             _burying = LoggedAsync(BurySilentAsync());
         if (_changingVoters.IsCompleted && _record is not null)
             _changingVoters = LoggedAsync(ChangeVotersAsync(stateOf));
+    }
+
+    /// <summary>Stores what has changed about removed nodes. Does not wait for that.</summary>
+    /// <param name="nodes">The nodes in the catalog; none if this node does not have it.</param>
+    public void NoteRemovals(IReadOnlyList<CatalogNode> nodes)
+    {
+        _nodes = nodes;
+        if (
+            value.IsConfirmed
+            && _notingRemovals.IsCompleted
+            && _record is { } known
+            && !RemovalsOf(known).SequenceEqual(known.Removals ?? [])
+        )
+            _notingRemovals = LoggedAsync(StoreRemovalsAsync());
     }
 
     /// <summary>
@@ -111,9 +131,11 @@ internal sealed class GroupLeader(
                 : (new Verdict(VerdictKind.Refused), null)
         );
 
-    public Task<Verdict?> EnterAsync(Entrance entrance) =>
-        DecideAsync(record =>
+    public Task<Verdict?> EnterAsync(Entrance entrance, CertificateHolder shown) =>
+        DecideAsync<Verdict>(record =>
         {
+            if (RemovalRules.FindObjectionToSilo(RemovalsOf(record), Votes, entrance.Sender, shown) is { } objection)
+                return (objection, null);
             var (verdict, table) = _roll.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
             return (verdict, table is null ? null : record with { Table = table });
         });
@@ -140,13 +162,17 @@ internal sealed class GroupLeader(
             );
         });
 
-    /// <summary>An order without a token comes from a node that has shown a valid certificate.</summary>
-    public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order)
+    /// <summary>Admits a node with a token, or renews the certificate that a node has shown.</summary>
+    /// <param name="order">The order.</param>
+    /// <param name="shown">The caller, which only passes the order on if that has a token.</param>
+    public async Task<CertificateAnswer?> CertifyAsync(CertificateOrder order, CertificateHolder shown)
     {
         if (order.Token is not null && _record is { } known && value.IsConfirmed && !IsValid(known, order.Token))
             return new CertificateAnswer(Verdict.BadToken); // anybody can send this, so it must not take a turn
         if (
-            await DecideAsync<Verdict>(record => (order.Token is null ? Verdict.Done : Admit(record, order), null))
+            await DecideAsync<Verdict>(record =>
+                (order.Token is null ? Renew(record, order, shown) : Admit(record, order), null)
+            )
             is not { } verdict
         )
             return null;
@@ -158,7 +184,8 @@ internal sealed class GroupLeader(
                 order.Sender.Node,
                 order.PublicKey,
                 order.Hosts,
-                time.GetUtcNow()
+                time.GetUtcNow(),
+                order.Sender.Incarnation ?? (order.Token is null ? shown.Incarnation : null)
             );
             if (order.Token is { } token)
                 MembershipLog.Admitted(logger, order.Sender.Node, JoinToken.Parse(token)!.Id);
@@ -195,6 +222,11 @@ internal sealed class GroupLeader(
             _changed.TrySetResult();
     }
 
+    private Verdict Renew(ClusterRecord record, CertificateOrder order, CertificateHolder shown) =>
+        shown.Node != order.Sender.Node
+            ? new Verdict(VerdictKind.Refused, $"the certificate of node {shown.Node} renews no other name")
+            : RemovalRules.FindObjection(RemovalsOf(record), order.Sender, shown) ?? Verdict.Done;
+
     /// <summary>
     /// A new name goes into the address book at once, so that the next newcomer cannot take it for another region.
     /// </summary>
@@ -205,6 +237,8 @@ internal sealed class GroupLeader(
         var sender = order.Sender;
         if (!SettingRules.IsName(sender.Node))
             return new Verdict(VerdictKind.Refused, "the node's name is invalid");
+        if (RemovalRules.FindObjection(RemovalsOf(record), sender, shown: null) is { } removed)
+            return removed;
         var known = Array.Find(addresses.Entries, entry => entry.Node == sender.Node);
         if (
             (RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _roll.FindRival(sender)) is
@@ -265,6 +299,31 @@ internal sealed class GroupLeader(
         );
         foreach (var row in buried ?? [])
             MembershipLog.Buried(logger, row.SiloName, row.Silo);
+    }
+
+    private bool Votes(string name) => value.Voters.Members.Any(voter => voter.Node == name);
+
+    private List<Removal> RemovalsOf(ClusterRecord record) =>
+        RemovalRules.Next(
+            record.Removals ?? [],
+            _nodes,
+            Votes,
+            name =>
+                record.Table.Silos.Any(row => row.SiloName == name && row.Status != SiloStatus.Dead)
+                || Array.Exists(addresses.Entries, entry => entry.Node == name && addresses.IsFar(entry.Region)),
+            time.GetUtcNow()
+        );
+
+    private async Task StoreRemovalsAsync()
+    {
+        var before = ShutOut!.Select(removal => removal.Incarnation).ToHashSet();
+        var stored = await DecideAsync<List<Removal>>(record =>
+        {
+            var removals = RemovalsOf(record);
+            return (removals, record with { Removals = removals });
+        });
+        foreach (var removal in (stored ?? []).Where(each => each.IsShutOut && !before.Contains(each.Incarnation)))
+            MembershipLog.ShutOut(logger, removal.Node);
     }
 
     private async Task ChangeVotersAsync(Func<string, NodeState?> stateOf)

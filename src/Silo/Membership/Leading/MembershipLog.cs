@@ -55,6 +55,9 @@ internal static partial class MembershipLog
     [LoggerMessage(9111, LogLevel.Error, "greeting the membership group failed unexpectedly; this node tries again")]
     public static partial void GreetingFailed(ILogger logger, Exception exception);
 
+    [LoggerMessage(9112, LogLevel.Information, "node {Node} was removed; the nodes refuse its certificate from now on")]
+    public static partial void ShutOut(ILogger logger, string node);
+
     [LoggerMessage(9120, LogLevel.Information, "this node founds the membership group of region {Region}")]
     public static partial void FoundsRegion(ILogger logger, string region);
 }

@@ -18,16 +18,18 @@ namespace GrainDb.Silo.Membership.Wire;
 /// </summary>
 internal sealed class ClusterClient : IDisposable
 {
-    private const int MaxAnswerBytes = 8 << 20;
-    private const int MaxAttempts = 8;
-    private const int MaxHeadBytes = 1024;
+    /// <summary>The problem of a call that the other node refuses for good.</summary>
+    public const string ShutOut = "it refuses this node, which was removed from the cluster";
 
-    /// <summary>Attempts to connect overlap, because TCP repeats its first packet only after a second.</summary>
-    private static readonly TimeSpan AttemptPace = TimeSpan.FromMilliseconds(125);
+    private const int MaxAnswerBytes = 8 << 20;
+    private const int MaxHeadBytes = 1024;
 
     private readonly HttpClient _http;
 
-    private ClusterClient(SslClientAuthenticationOptions tls) =>
+    private ClusterClient(
+        SslClientAuthenticationOptions tls,
+        Func<DnsEndPoint, CancellationToken, ValueTask<Stream>> connect
+    ) =>
         _http = new HttpClient(
             new SocketsHttpHandler
             {
@@ -35,7 +37,7 @@ internal sealed class ClusterClient : IDisposable
                 UseProxy = false,
                 AllowAutoRedirect = false,
                 ActivityHeadersPropagator = null,
-                ConnectCallback = (context, cancellationToken) => ConnectAsync(context.DnsEndPoint, cancellationToken),
+                ConnectCallback = (context, cancellationToken) => connect(context.DnsEndPoint, cancellationToken),
                 ConnectTimeout = TimeSpan.FromSeconds(10),
                 PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30), // before the other side closes it
             }
@@ -47,7 +49,19 @@ internal sealed class ClusterClient : IDisposable
     /// <summary>A client that talks only to nodes of one cluster.</summary>
     /// <param name="trust">The cluster.</param>
     /// <param name="own">This node's present certificate; null for a newcomer.</param>
-    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own) => new(TlsOf(trust, own));
+    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate>? own) =>
+        new(TlsOf(trust, own), NodeConnections.ConnectAsync);
+
+    /// <summary>
+    /// The client of a member, which also reaches a node whose host name still stands for its former address. The
+    /// handler takes a connection that has TLS already as it is.
+    /// </summary>
+    public static ClusterClient Of(ClusterTrust trust, Func<NodeCertificate> own, AddressBook addresses) =>
+        new(TlsOf(trust, own), async (endpoint, cancellationToken) =>
+            addresses.BoundAt($"{endpoint.Host}:{endpoint.Port}") is [_, ..] nodes
+                ? await NodeConnections.OpenAsync(endpoint, nodes, () => TlsOf(trust, own), cancellationToken)
+                : await NodeConnections.ConnectAsync(endpoint, cancellationToken)
+        );
 
     /// <summary>Opens a connection to a node, and upgrades it to a link. The result is the bare TLS stream.</summary>
     /// <exception cref="IOException">
@@ -60,15 +74,16 @@ internal sealed class ClusterClient : IDisposable
         CancellationToken cancellationToken
     )
     {
-        var (url, tls) = (new Uri($"https://{to.Address}"), TlsOf(trust, own));
-        tls.TargetHost = "graindb"; // required, and not compared
+        var url = new Uri($"https://{to.Address}");
         SslStream? stream = null;
         try
         {
-            stream = new SslStream(await ConnectAsync(new DnsEndPoint(url.IdnHost, url.Port), cancellationToken));
-            await stream.AuthenticateAsClientAsync(tls, cancellationToken);
-            if (NodeCertificate.NodeOf((X509Certificate2)stream.RemoteCertificate!) is var other && other != to.Node)
-                throw new IOException($"node {other} answers at {to.Address}, not node {to.Node}");
+            stream = await NodeConnections.OpenAsync(
+                new DnsEndPoint(url.IdnHost, url.Port),
+                [to],
+                () => TlsOf(trust, own),
+                cancellationToken
+            );
             await stream.WriteAsync(
                 Encoding.ASCII.GetBytes(
                     $"GET {Calls.LinkPath} HTTP/1.1\r\nHost: graindb\r\nConnection: Upgrade\r\n"
@@ -112,7 +127,8 @@ internal sealed class ClusterClient : IDisposable
                     DisableCertificateDownloads = true,
                     RevocationMode = X509RevocationMode.NoCheck,
                 },
-            }
+            },
+            NodeConnections.ConnectAsync
         );
 
     /// <summary>Never throws, and continues on the thread pool.</summary>
@@ -177,6 +193,7 @@ internal sealed class ClusterClient : IDisposable
                 ""
             ),
             HttpStatusCode.ServiceUnavailable => (default, "it knows no leader of the membership group"),
+            HttpStatusCode.Gone => (default, ShutOut),
             var status => (default, $"it answers with status {(int)status}"),
         };
     }
@@ -207,51 +224,5 @@ internal sealed class ClusterClient : IDisposable
         }
 
         throw new IOException($"the head of the answer has more than {MaxHeadBytes} bytes");
-    }
-
-    private static async ValueTask<Stream> ConnectAsync(DnsEndPoint endpoint, CancellationToken cancellationToken)
-    {
-        var addresses = await Dns.GetHostAddressesAsync(endpoint.Host, cancellationToken);
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var attempts = new List<Task<Socket>>();
-        try
-        {
-            while (attempts.Count < MaxAttempts)
-            {
-                // A name can stand for several nodes, some of them down. Each attempt begins at another one.
-                Random.Shared.Shuffle(addresses);
-                attempts.Add(ConnectAsync([.. addresses], endpoint.Port, over.Token));
-                await Task.WhenAny([.. attempts, Task.Delay(AttemptPace, over.Token)]);
-                if (attempts.Find(attempt => attempt.IsCompleted) is { } first)
-                {
-                    attempts.Remove(first);
-                    return new NetworkStream(await first, ownsSocket: true);
-                }
-            }
-
-            throw new TimeoutException("it accepts no connection");
-        }
-        finally
-        {
-            await over.CancelAsync();
-            await ((Task)Task.WhenAll(attempts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (var late in attempts.Where(attempt => attempt.IsCompletedSuccessfully))
-                (await late).Dispose();
-        }
-    }
-
-    private static async Task<Socket> ConnectAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(addresses, port, cancellationToken);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Text.Json;
+using GrainDb.Silo.Membership.Files;
 using GrainDb.Silo.Trust;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
@@ -13,11 +14,14 @@ namespace GrainDb.Silo.Membership.Wire;
 /// <summary>
 /// A node's cluster port: a web server without Orleans, because it must answer before a silo is up and after it is
 /// down. A caller without a certificate reaches only the calls that are open to anybody. One with a certificate that is
-/// not valid in this cluster gets no connection.
+/// not valid in this cluster gets no connection, and a removed node gets 410.
 /// </summary>
-internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own, ILoggerFactory logging)
-    : IHttpApplication<HttpContext>,
-        IAsyncDisposable
+internal sealed class ClusterPort(
+    ClusterTrust trust,
+    Func<NodeCertificate> own,
+    ShutOutNodes shutOut,
+    ILoggerFactory logging
+) : IHttpApplication<HttpContext>, IAsyncDisposable
 {
     private const int MaxConnections = 4096;
     private const int MaxOpenRequestBytes = 128 << 10;
@@ -31,6 +35,21 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
     /// <summary>Answers a call of other nodes. A null answer says that this node cannot give one now.</summary>
     public void Map<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
         where TAnswer : class => _calls.Add(call.Path, (false, context => HandleAsync(context, call, answer)));
+
+    /// <summary>The same for an answer that depends on the caller's certificate.</summary>
+    public void MapWithCaller<TRequest, TAnswer>(
+        Call<TRequest, TAnswer> call,
+        Func<TRequest, CertificateHolder, Task<TAnswer?>> answer
+    )
+        where TAnswer : class
+    {
+        _calls.Add(call.Path, (false, Handle));
+
+        Task Handle(HttpContext context) =>
+            HandleAsync(context, call, request =>
+                answer(request, CertificateHolder.Of(context.Connection.ClientCertificate!))
+            );
+    }
 
     /// <summary>Answers a call of anybody.</summary>
     public void MapOpen<TRequest, TAnswer>(Call<TRequest, TAnswer> call, Func<TRequest, Task<TAnswer?>> answer)
@@ -94,7 +113,14 @@ internal sealed class ClusterPort(ClusterTrust trust, Func<NodeCertificate> own,
 
     Task IHttpApplication<HttpContext>.ProcessRequestAsync(HttpContext context)
     {
-        // A connection can outlast the certificate with which it began.
+        // A connection can outlast the certificate with which it began, and the membership of its node.
+        if (context.Connection.ClientCertificate is { } shown && shutOut.Refuses(shown))
+        {
+            context.Response.StatusCode = StatusCodes.Status410Gone;
+            context.Response.Headers.Connection = "close";
+            return Task.CompletedTask;
+        }
+
         var isNode =
             context.Connection.ClientCertificate is { } certificate
             && new DateTimeOffset(certificate.NotAfter) > TimeProvider.System.GetUtcNow();

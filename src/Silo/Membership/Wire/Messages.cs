@@ -14,7 +14,14 @@ namespace GrainDb.Silo.Membership.Wire;
 /// <param name="Region">
 /// The region of its group; null if that has none. A newcomer names that of <c>--region</c>, if it was given.
 /// </param>
-internal sealed record Sender(string Node, Guid Process, string Address, string? Region = null);
+/// <param name="Incarnation">Its data directory; null from earlier versions.</param>
+internal sealed record Sender(
+    string Node,
+    Guid Process,
+    string Address,
+    string? Region = null,
+    Guid? Incarnation = null
+);
 
 /// <summary>A node's heartbeat.</summary>
 /// <param name="Sender">The node.</param>
@@ -25,19 +32,22 @@ internal sealed record Sender(string Node, Guid Process, string Address, string?
 /// </param>
 /// <param name="Addresses">Its address book; null if the receiver's was equal.</param>
 /// <param name="Digest">Of its address book.</param>
+/// <param name="ShutOutDigest">Of the removed nodes that it refuses.</param>
 internal sealed record Greeting(
     Sender Sender,
     Guid? Replica,
     string? Silo,
     int? KnownVersion,
     NodeAddress[]? Addresses,
-    long Digest
+    long Digest,
+    long ShutOutDigest = 0
 );
 
 /// <param name="Sender">The node that answers.</param>
 /// <param name="Version">The table's version; null unless that node leads the group.</param>
 /// <param name="Addresses">Its address book; null if both are equal.</param>
-internal sealed record GreetingAnswer(Sender Sender, int? Version, NodeAddress[]? Addresses);
+/// <param name="ShutOut">From the leader: the removed nodes to refuse; null if the other node knows them.</param>
+internal sealed record GreetingAnswer(Sender Sender, int? Version, NodeAddress[]? Addresses, Removal[]? ShutOut = null);
 
 /// <summary>Asks for the table.</summary>
 /// <param name="Silo">The silo that asks.</param>

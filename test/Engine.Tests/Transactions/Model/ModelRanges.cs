@@ -27,6 +27,9 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
     /// </summary>
     public Func<RangeId, bool> IsCutOff { get; set; } = _ => false;
 
+    /// <summary>Returns why a range refuses a commit without logging anything; null if it does not.</summary>
+    public Func<RangeId, RangeCommit, Failure?> RefusalOfCommit { get; set; } = (_, _) => null;
+
     /// <summary>Called when a range has answered a commit or prepare. True loses the answer.</summary>
     public Func<RangeId, bool> LosesAnswer { get; set; } = _ => false;
 
@@ -108,6 +111,7 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
     public async ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
         SplitsLeft-- > 0 ? RangeCommitResult.Failed(WasSplit)
         : IsCutOff(range) ? RangeCommitResult.Failed(CutOff)
+        : RefusalOfCommit(range, request) is { } refusal ? RangeCommitResult.Failed(refusal)
         : await CallAsync(range, "commit", model => model.CommitAsync(request), timeout) is { } answer
         && !LosesAnswer(range)
             ? answer

@@ -41,6 +41,7 @@ internal static class ClientFigures
             if (method == HttpMethod.Put)
             {
                 request.Headers.TryAddWithoutValidation("Idempotency-Key", Guid.NewGuid().ToString("N"));
+                request.Headers.TryAddWithoutValidation("GrainDb-Idempotency-Lifetime", "15000ms");
                 request.Content = new ByteArrayContent(value);
                 request.Content.Headers.TryAddWithoutValidation("Content-Type", MediaType);
             }

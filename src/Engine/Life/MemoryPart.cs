@@ -1,0 +1,17 @@
+namespace GrainDb.Engine.Life;
+
+/// <summary>What a node's memory budget is used for.</summary>
+public enum MemoryPart
+{
+    /// <summary>Versions and transactions of strong ranges, and large records that wait for their commit.</summary>
+    Ranges,
+
+    /// <summary>Keys and conflicts of eventual replicas.</summary>
+    Eventual,
+
+    /// <summary>Hints for replicas on other nodes.</summary>
+    Hints,
+
+    /// <summary>Reserved for replicas that are being loaded.</summary>
+    Loading,
+}

@@ -1,0 +1,84 @@
+using GrainDb.Engine.Records;
+using GrainDb.Engine.State;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Ranges;
+
+/// <summary>
+/// The leader's part of the <see cref="IdempotencyMemory"/>: it admits new keys, and lets old ones end. Only applied
+/// records count, so pending and prepared ones can exceed the room. Their own bounds limit that.
+/// </summary>
+internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue proposals)
+{
+    /// <summary>Records that take less than this part of the room can wait for the range's next transaction.</summary>
+    private const int NegligiblePart = 256;
+
+    /// <summary>How long a record may be overdue before the leader logs a record only to end it.</summary>
+    private static readonly TimeSpan SweepDelay = TimeSpan.FromSeconds(1);
+
+    private readonly RangeReplica _replica = leadership.Replica;
+    private readonly IdempotencyBounds _bounds = leadership.Options.Idempotency;
+
+    // Guarded by the gate.
+    private Proposal? _sweep;
+
+    private bool IsShortOfMemory =>
+        _replica.Options.Memory.Level >= MemoryLevel.Tight || leadership.Log!.QuorumMemory >= MemoryLevel.Full;
+
+    /// <summary>
+    /// Returns the terms to log with a stamp; null if none are logged. A range that has terms goes on logging them,
+    /// also on a node that has just started and has not read the catalog. Requires the gate.
+    /// </summary>
+    public StampTerms? TermsOf(IdempotencyStamp? stamp) =>
+        stamp is not null && (_replica.Transactions.Idempotency.RoomBytes > 0 || leadership.Options.LogsStampTerms())
+            ? _bounds.TermsOf(stamp)
+            : null;
+
+    /// <summary>Returns the refusal of a new key; null if it may be logged. Requires the gate.</summary>
+    public Failure? WhyNoRoom(StampTerms? terms) =>
+        terms is { } wanted ? _replica.Transactions.Idempotency.WhyNoRoom(wanted) : null;
+
+    /// <summary>
+    /// Logs a resolve record without decisions if records are overdue. Replicas forget only when they apply a
+    /// transaction record. A range that is idle gets none, nor does one that refuses all new keys. When memory
+    /// is short, the record also removes spare records, which would keep a node full for a day.
+    /// </summary>
+    public void Tick()
+    {
+        lock (_replica.Gate)
+        {
+            var state = _replica.Transactions;
+            if (
+                leadership.Refusal is not null
+                || state.ResultBytes <= _bounds.RoomBytes / NegligiblePart
+                || _sweep is { Task.IsCompleted: false }
+            )
+                return;
+            var now = _replica.Clock.Now();
+            var overdue = now.Add(-SweepDelay);
+            var dropsSpare = IsShortOfMemory && state.Idempotency.HasSpare(overdue);
+            if (
+                !(dropsSpare || state.Idempotency.IsDue(overdue) || state.EarlierResults.IsDue(overdue))
+                || leadership.WhyFull is not null
+            )
+                return;
+            var payload = proposals.NewPayload();
+            ResolveCodec.Encode(dropsSpare ? [ResolveCodec.DropSpare] : [], payload);
+            var record = new TransactionalRecord(
+                RangeRecordType.Resolve,
+                payload.WrittenSpan.ToArray(),
+                TransactionId.None
+            );
+            _sweep = proposals.Propose(
+                record.Type,
+                now,
+                record.Payload,
+                null,
+                ProposalQueue.Done,
+                transactional: record
+            );
+        }
+    }
+}

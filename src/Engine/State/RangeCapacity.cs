@@ -1,0 +1,32 @@
+using GrainDb.Engine.Mvcc;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.State;
+
+/// <summary>
+/// How much a range remembers, and how much may wait in it. All replicas of a range must have the same. Only tests
+/// change it, so that they reach each bound with a few requests.
+/// </summary>
+internal sealed record RangeCapacity
+{
+    public static readonly RangeCapacity Default = new();
+
+    public int Decisions { get; init; } = TransactionMemory.MaxDecisionsPerRange;
+
+    public int Commits { get; init; } = TransactionLimits.MaxRememberedCommitsPerRange;
+
+    /// <summary>For first attempts, and as many for repetitions.</summary>
+    public int WriteIds { get; init; } = WriteMemory.MaxCount;
+
+    public int Prepared { get; init; } = TransactionMemory.MaxPreparedPerRange;
+
+    public long PreparedBytes { get; init; } = TransactionMemory.MaxPreparedBytesPerRange;
+
+    public int Unsettled { get; init; } = TransactionMemory.MaxUnsettledPerRange;
+
+    /// <summary>Requests that wait for the decisions of transactions.</summary>
+    public int Waiters { get; init; } = 10_000;
+
+    /// <summary>The newest versions, which change feeds read without a walk over all.</summary>
+    public int RecentChanges { get; init; } = RecentVersions.MaxVersions;
+}

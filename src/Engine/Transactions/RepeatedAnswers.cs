@@ -1,0 +1,37 @@
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Transactions;
+
+/// <summary>The answers to requests that have taken effect before.</summary>
+internal static class RepeatedAnswers
+{
+    /// <summary>Returns the answer of a one-request transaction.</summary>
+    public static TransactResult OfTransaction(IdempotencyRecord record, TransactionId transaction)
+    {
+        if (record.IsAnswerDropped)
+            return TransactResult.Failed(Dropped(record));
+        if (!TransactAnswer.TryDecode(record.Answer, out var reads, out var increments))
+        {
+            var detail = $"the request took effect at {record.Version}, but its answer is unreadable";
+            return TransactResult.Failed(new Failure(ErrorCode.Internal, Outcome.Applied, detail));
+        }
+
+        return new TransactResult
+        {
+            Committed = true,
+            CommitTimestamp = record.Version,
+            Reads = reads,
+            Increments = increments,
+            Repeated = record,
+            Transaction = transaction,
+        };
+    }
+
+    public static Failure Dropped(IdempotencyRecord record) =>
+        new(
+            ErrorCode.IdempotencyAnswerDropped,
+            Outcome.Applied,
+            $"the request took effect at {record.Version}, and its answer was dropped for lack of room"
+        );
+}

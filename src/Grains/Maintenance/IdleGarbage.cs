@@ -1,0 +1,65 @@
+using GrainDb.Engine.Ranges;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
+using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Grains.Maintenance;
+
+/// <summary>
+/// Wakes strong ranges that have left memory before their garbage could go (<see cref="CollectionWakes"/>). Only the
+/// loop of <see cref="RangeMaintenance"/> uses it.
+/// </summary>
+internal sealed class IdleGarbage(
+    NodeOptions node,
+    ReplicaHost host,
+    NodeStorage storage,
+    MetaCache meta,
+    GarbageCollection garbage,
+    StorageOptions options,
+    IGrainFactory grains,
+    TimeProvider time
+)
+{
+    private readonly CollectionWakes _wakes = new(time);
+
+    /// <summary>Call it before a replica of any family is unloaded.</summary>
+    public void NoteUnloading(RangeId range)
+    {
+        if (host.FindSlot(range)?.Replica is { IsLoaded: true } replica)
+            _wakes.Note(range, replica.FindShrinkingThreshold());
+    }
+
+    /// <summary>Whether a leader should collect now. It may leave memory before its usual interval is over.</summary>
+    public bool IsDue(RangeLeader leader) =>
+        time.GetElapsedTime(leader.Retention.LastCollected) >= options.ShortestCollectionInterval && IsRipe(leader);
+
+    /// <summary>
+    /// Whether a range should stay in memory although that is short. A new leader collects nothing for a minute, so a
+    /// range that fills its node would leave each time before it has shrunk.
+    /// </summary>
+    public bool WaitsToCollect(RangeId range) =>
+        host.FindSlot(range)?.Leader is { IsStopped: false } leader && IsRipe(leader);
+
+    /// <summary>Wakes at most one range, and none while it could push others out of memory.</summary>
+    public void WakeOne()
+    {
+        if (meta.Current is not { } snapshot || !HasRoom())
+            return;
+        var unloaded = snapshot
+            .Ranges.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true })
+            .Where(range => range.On(node.Name) is not null && host.FindOpen(range.Id) is null)
+            .Select(range => (range.Id, garbage.AllowedIn(range)));
+        if (_wakes.TakeDue(unloaded, range => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes) is not { } due)
+            return;
+        _wakes.Forget(range => snapshot.FindRange(range) is null);
+        grains.GetGrain<IKeyRangeGrain>(due.Value).WakeAsync().Ignore();
+    }
+
+    private bool IsRipe(RangeLeader leader) =>
+        _wakes.IsRipe(leader.Range, leader.Replica.GetFigures().GcThreshold, garbage.AllowedIn(leader.Descriptor));
+
+    private bool HasRoom() => storage.Memory.UsedBytes < storage.Memory.BudgetBytes / 2;
+}

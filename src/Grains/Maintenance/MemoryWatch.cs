@@ -1,0 +1,144 @@
+using System.Diagnostics.Metrics;
+using GrainDb.Engine;
+using GrainDb.Engine.Life;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Maintenance;
+
+/// <summary>
+/// Tells the node's <see cref="MemoryGuard"/> what only the host knows: whether the heap is nearly full, and whether
+/// older nodes run. Reports the guard's figures in the log and in metrics.
+/// </summary>
+internal sealed class MemoryWatch(
+    NodeOptions node,
+    NodeStorage storage,
+    MetaCache meta,
+    TimeProvider time,
+    ILogger<MemoryWatch> logger
+) : BackgroundLoop
+{
+    private const double FullHeapShare = 0.85;
+
+    private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
+
+    /// <summary>A node that refuses writes allocates little, so no collection would show that it has room.</summary>
+    private static readonly TimeSpan CollectInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>How often full memory is logged again.</summary>
+    private static readonly TimeSpan Reminder = TimeSpan.FromMinutes(10);
+
+    private static readonly Counter<long> Swallowed = ProcessMeter.Meter.CreateCounter<long>(
+        "graindb.memory.swallowed_failures",
+        "{allocation}",
+        "Allocations that failed where neither a caller nor the log could be told at once."
+    );
+
+    private readonly MemoryGuard _memory = storage.Memory;
+    private long? _loggedAt;
+    private long _collectedAt;
+
+    protected override ILogger Logger => logger;
+
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        using var meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
+        Observe(meter);
+        using var timer = new SharedTimer(Round, time);
+        do
+        {
+            _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.KnowsMemoryFull) != true;
+            LookAtHeap();
+            LogChange();
+            ReportSwallowed();
+        } while (await timer.WaitForNextTickAsync(stopping));
+    }
+
+    private void Observe(Meter meter)
+    {
+        meter.CreateObservableGauge(
+            "graindb.memory.used",
+            () =>
+                Enum.GetValues<MemoryPart>()
+                    .Select(part => new Measurement<long>(
+                        _memory.BytesOf(part),
+                        new KeyValuePair<string, object?>("part", part.ToString().ToLowerInvariant())
+                    )),
+            "By",
+            "Memory that counts against the node's budget."
+        );
+        meter.CreateObservableGauge(
+            "graindb.memory.budget",
+            () => _memory.BudgetBytes,
+            "By",
+            "Memory for data, above which the node refuses writes."
+        );
+        meter.CreateObservableGauge(
+            "graindb.memory.full",
+            () => _memory.Level >= MemoryLevel.Full ? 1 : 0,
+            "{node}",
+            "1 while the node's memory is full and writes are refused."
+        );
+    }
+
+    /// <summary>
+    /// Only a blocking collection of all generations tells what is alive. One in the background also leaves the garbage
+    /// that arises meanwhile, so it can only show that there is room.
+    /// </summary>
+    private void LookAtHeap()
+    {
+        var (blocking, background) = (GC.GetGCMemoryInfo(GCKind.FullBlocking), GC.GetGCMemoryInfo(GCKind.Background));
+        _memory.IsHeapFull =
+            blocking.Index > background.Index ? IsNearLimit(blocking) : _memory.IsHeapFull && IsNearLimit(background);
+        if (!_memory.IsHeapFull || time.GetElapsedTime(_collectedAt) < CollectInterval)
+            return;
+        _collectedAt = time.GetTimestamp();
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+    }
+
+    private static bool IsNearLimit(GCMemoryInfo after) =>
+        after.HeapSizeBytes - after.FragmentedBytes > after.TotalAvailableMemoryBytes * FullHeapShare;
+
+    private void LogChange()
+    {
+        var reason = _memory.FullReason;
+        if (reason is not null && (_loggedAt is not { } last || time.GetElapsedTime(last) >= Reminder))
+        {
+            MemoryWatchLog.Full(logger, reason);
+            _loggedAt = time.GetTimestamp();
+        }
+        else if (reason is null && _loggedAt is not null)
+        {
+            MemoryWatchLog.HasRoom(logger, _memory.UsedBytes, _memory.BudgetBytes);
+            _loggedAt = null;
+        }
+    }
+
+    private void ReportSwallowed()
+    {
+        var count = OutOfMemory.TakeSwallowed();
+        Swallowed.Add(count);
+        if (count > 0)
+            MemoryWatchLog.Swallowed(logger, count);
+    }
+}
+
+/// <summary>Log messages about memory: event ids 1140–1149.</summary>
+internal static partial class MemoryWatchLog
+{
+    [LoggerMessage(1140, LogLevel.Error, "{Reason}; reads continue")]
+    public static partial void Full(ILogger logger, string reason);
+
+    [LoggerMessage(1141, LogLevel.Information, "the node takes writes again: its data takes {Used} bytes of {Budget}")]
+    public static partial void HasRoom(ILogger logger, long used, long budget);
+
+    [LoggerMessage(
+        1142,
+        LogLevel.Error,
+        "{Count} allocations failed, so answers or log entries may be missing; give the node more memory"
+    )]
+    public static partial void Swallowed(ILogger logger, long count);
+}

@@ -1,0 +1,54 @@
+using GrainDb.Grains.Maintenance;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.Time.Testing;
+
+namespace GrainDb.Cluster.Tests.Ranges;
+
+public sealed class CollectionWakesTests
+{
+    private static readonly RangeId Small = new(1);
+    private static readonly RangeId Large = new(2);
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly CollectionWakes _wakes;
+
+    public CollectionWakesTests() => _wakes = new(_time);
+
+    [Fact]
+    public void A_range_is_woken_when_its_retention_allows_the_threshold_and_again_only_after_a_pause()
+    {
+        _wakes.Note(Large, new Timestamp(100));
+
+        Assert.Null(After(CollectionWakes.Interval, allowed: 99));
+        Assert.Equal(Large, After(CollectionWakes.Interval, allowed: 100));
+        Assert.Null(After(CollectionWakes.Interval, allowed: 100));
+        Assert.Equal(Large, After(CollectionWakes.Pause, allowed: 100));
+    }
+
+    [Fact]
+    public void After_a_start_each_large_range_is_woken_until_it_has_told_of_its_garbage()
+    {
+        Assert.Null(After(CollectionWakes.Interval, allowed: 0));
+        Assert.Equal(Large, After(CollectionWakes.Pause, allowed: 0));
+
+        _wakes.Note(Large, threshold: null);
+
+        Assert.Null(After(CollectionWakes.Pause, allowed: 100));
+    }
+
+    [Fact]
+    public void A_woken_range_collects_early_until_it_has_the_threshold()
+    {
+        _wakes.Note(Large, new Timestamp(100));
+
+        Assert.True(_wakes.IsRipe(Large, reached: new Timestamp(99), allowed: new Timestamp(200)));
+        Assert.False(_wakes.IsRipe(Large, reached: new Timestamp(100), allowed: new Timestamp(200)));
+    }
+
+    private RangeId? After(TimeSpan span, ulong allowed)
+    {
+        _time.Advance(span);
+        return _wakes.TakeDue([(Small, new(allowed)), (Large, new(allowed))], range => range == Large);
+    }
+}

@@ -1,0 +1,302 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Processes;
+
+/// <summary>The program under more writes than its memory holds.</summary>
+public sealed class FullMemoryTests : IAsyncDisposable
+{
+    private const int Writers = 32;
+
+    /// <summary>The load goes on after the first refusal, because late writes still need memory.</summary>
+    private const int EnoughRefusals = 200;
+
+    private const string MemoryFull = "memory_full";
+
+    private static readonly Dictionary<string, string> SmallHeap = new() { ["DOTNET_GCHeapHardLimit"] = "0x10000000" };
+    private static readonly Dictionary<string, string> SmallBudget = new() { ["GrainDb__MemoryMegabytes"] = "4" };
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly HttpClient _http = new() { Timeout = Hanging.Limit };
+    private readonly int[] _ports = [.. Enumerable.Range(0, 9).Select(_ => TestPorts.Take())];
+    private readonly List<GrainDbProcess> _processes = [];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync();
+        _http.Dispose();
+        _directory.Dispose();
+    }
+
+    [LongTheory]
+    [InlineData("one node", "default", false, 100_000)]
+    [InlineData("one node", "default", true, 100_000)]
+    [InlineData("one node", "default", false, 1_000_000)]
+    [InlineData("one node", "default", false, 1000)]
+    [InlineData("one node", "cache", false, 100_000)]
+    [InlineData("three nodes in one process", "default", false, 100_000)]
+    [InlineData("three processes", "default", false, 100_000)]
+    [InlineData("three processes", "default", true, 100_000)]
+    [InlineData("three processes", "cache", false, 100_000)]
+    public async Task With_a_heap_of_256_MiB_each_write_is_refused_or_survives_a_kill(
+        string cluster,
+        string keyspace,
+        bool isOneKey,
+        int valueBytes
+    )
+    {
+        await StartAsync(cluster, SmallHeap);
+        var written = await FillAsync(keyspace, isOneKey, valueBytes);
+        var fewestMebibytes = cluster == "three nodes in one process" ? 12 : 20; // each of these has a budget of 16
+        Assert.InRange((long)written.Count * valueBytes, fewestMebibytes << 20, 110 << 20);
+        await ReadBackAsync(written);
+        await AssertNeverOutOfMemoryAsync();
+
+        await KillAsync();
+        await StartAsync(cluster, SmallHeap);
+
+        await ReadBackAsync(written);
+        await AssertNeverOutOfMemoryAsync();
+    }
+
+    [LongFact]
+    public async Task Open_transactions_cannot_exhaust_a_heap_of_256_MiB()
+    {
+        await StartAsync("one node", SmallHeap);
+        var (written, refused) = (new ConcurrentQueue<Written>(), 0);
+
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Writers)
+                .Select(async writer =>
+                {
+                    using var begun = await _http.PostAsync(UrlOf(0, "/v1/txn"), null, Token);
+                    var id = (await begun.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("id").GetString();
+                    var puts = new List<Written>();
+                    for (var number = writer * 15; number < (writer + 1) * 15; number++)
+                    {
+                        using var content = new ByteArrayContent(ValueOf(number, 1_000_000));
+                        using var put = await _http.PutAsync(
+                            UrlOf(0, $"/v1/txn/{id}/kv/default/k{number}"),
+                            content,
+                            Token
+                        );
+                        if (put.IsSuccessStatusCode)
+                            puts.Add(new($"/v1/kv/default/k{number}", number, 1_000_000));
+                        else if (await RefusalOfAsync(put) == "overloaded")
+                            Interlocked.Increment(ref refused);
+                    }
+
+                    using var commit = await _http.PostAsync(UrlOf(0, $"/v1/txn/{id}/commit"), null, Token);
+                    if (commit.IsSuccessStatusCode)
+                        puts.ForEach(written.Enqueue);
+                    else
+                        await RefusalOfAsync(commit);
+                })
+        );
+
+        Assert.InRange(written.Count, 1, 110);
+        Assert.NotEqual(0, refused);
+        await ReadBackAsync([.. written]);
+        await AssertNeverOutOfMemoryAsync();
+    }
+
+    [LongFact]
+    public async Task A_full_node_says_so_and_goes_on_reading()
+    {
+        await StartAsync("one node", SmallBudget);
+        var written = await FillAsync("default", isOneKey: false, 50_000);
+
+        // A range without requests would leave memory, and then the node has room.
+        using var asking = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        var reading = Task.Run(
+            async () =>
+            {
+                while (!asking.IsCancellationRequested)
+                    await ReadBackAsync([written[0]]);
+            },
+            Token
+        );
+        const string Sentence = "is full: its data takes";
+        Assert.Contains(
+            Sentence,
+            await GetAsync("/health/ready", HttpStatusCode.ServiceUnavailable),
+            StringComparison.Ordinal
+        );
+        await GetAsync("/health/ready?exclude=memory");
+        await GetAsync("/health/ready?exclude=disk");
+        await GetAsync("/health/may-stop");
+        using var nodes = JsonDocument.Parse(await GetAsync("/v1/nodes"));
+        Assert.Contains(Sentence, nodes.RootElement.GetProperty("warnings")[0].GetString(), StringComparison.Ordinal);
+        Assert.Matches(@"graindb_memory_budget_bytes\{.*\} 4194304", await GetAsync("/metrics"));
+        using var order = await _http.PostAsJsonAsync(
+            UrlOf(0, "/v1/orders"),
+            new
+            {
+                id = "o-1",
+                customer = "Ada",
+                lines = new[] { new { sku = "apple", quantity = 2 } },
+                payment = new { account = "ada" },
+            },
+            Token
+        );
+        Assert.Equal(MemoryFull, await RefusalOfAsync(order));
+        await asking.CancelAsync();
+        await reading;
+    }
+
+    [LongFact]
+    public async Task Keyspaces_that_do_not_fit_together_take_turns()
+    {
+        await StartAsync("one node", SmallBudget);
+        var strong = await FillAsync("default", isOneKey: false, 50_000);
+        await GetAsync("/health/ready"); // the idle range has left memory
+        var eventual = await FillAsync("cache", isOneKey: false, 50_000);
+
+        await ReadBackAsync(strong);
+        await ReadBackAsync(eventual);
+
+        Assert.All([strong, eventual], written => Assert.InRange(written.Count, 60, 120));
+    }
+
+    private static byte[] ValueOf(int number, int bytes)
+    {
+        var value = new byte[bytes];
+        new Random(number).NextBytes(value);
+        return value;
+    }
+
+    /// <summary>The code of an answer, which must say that nothing was applied.</summary>
+    private static async Task<string?> RefusalOfAsync(HttpResponseMessage answer)
+    {
+        var problem = await answer.Content.ReadFromJsonAsync<JsonElement>(Token);
+        Assert.True(
+            answer.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests
+                && problem.GetProperty("outcome").GetString() == "notApplied"
+                && answer.Headers.RetryAfter is not null,
+            problem.ToString()
+        );
+
+        // The sums must stop the writes, long before the size of the heap does.
+        Assert.DoesNotContain("near its limit", problem.ToString(), StringComparison.Ordinal);
+        return problem.GetProperty("code").GetString();
+    }
+
+    private Uri UrlOf(int number, string path) => new($"http://127.0.0.1:{_ports[number % _processes.Count]}{path}");
+
+    private Task<string> GetAsync(string path, HttpStatusCode status = HttpStatusCode.OK, int process = 0) =>
+        _processes[process].AnswersAsync(UrlOf(process, path).ToString(), status, Token);
+
+    private async Task StartAsync(string cluster, Dictionary<string, string> environment)
+    {
+        for (var i = 0; i < (cluster == "three processes" ? 3 : 1); i++)
+        {
+            string[] arguments = cluster switch
+            {
+                "one node" => ["--nodes", "1"],
+                "three nodes in one process" => ["--nodes", "3"],
+                _ =>
+                [
+                    $"--node=node{i + 1}",
+                    $"--silo-port={_ports[i + 3]}",
+                    $"--gateway-port={_ports[i + 6]}",
+                    "--membership=file:m",
+                    "--bootstrap=node1,node2,node3",
+                ],
+            };
+            _processes.Add(
+                GrainDbProcess.Start(
+                    _directory.Path,
+                    environment,
+                    [.. arguments, "--http", $"http://127.0.0.1:{_ports[i]}"]
+                )
+            );
+        }
+
+        for (var i = 0; i < _processes.Count; i++)
+        {
+            await GetAsync("/health/ready?exclude=memory", process: i);
+            await GetAsync("/v1/keyspaces/cache", process: i);
+        }
+    }
+
+    private async Task KillAsync()
+    {
+        foreach (var process in _processes)
+            await process.DisposeAsync();
+        _processes.Clear();
+    }
+
+    /// <summary>Writes through all processes until many writes have been refused for lack of memory.</summary>
+    private async Task<List<Written>> FillAsync(string keyspace, bool isOneKey, int valueBytes)
+    {
+        var written = new ConcurrentQueue<Written>();
+        var (next, refused, watch) = (0, 0, Stopwatch.StartNew());
+        await Parallel.ForAsync(
+            0,
+            Writers,
+            new ParallelOptions { MaxDegreeOfParallelism = Writers, CancellationToken = Token },
+            async (_, token) =>
+            {
+                while (Volatile.Read(ref refused) < EnoughRefusals)
+                {
+                    Assert.True(
+                        watch.Elapsed < Hanging.Limit,
+                        $"{written.Count} writes passed, and {refused} were refused"
+                    );
+                    var number = Interlocked.Increment(ref next);
+                    var path = $"/v1/kv/{keyspace}/k{(isOneKey ? 0 : number)}";
+                    using var content = new ByteArrayContent(ValueOf(number, valueBytes));
+                    using var answer = await _http.PutAsync(UrlOf(number, path), content, token);
+                    if (answer.IsSuccessStatusCode)
+                        written.Enqueue(
+                            new(
+                                isOneKey ? $"{path}?asOf={answer.Headers.ETag!.Tag.Trim('"')}" : path,
+                                number,
+                                valueBytes
+                            )
+                        );
+                    else if (await RefusalOfAsync(answer) == MemoryFull)
+                        Interlocked.Increment(ref refused);
+                }
+            }
+        );
+        return [.. written];
+    }
+
+    /// <summary>A read may be refused while its range is loaded or elects a leader.</summary>
+    private async Task ReadBackAsync(List<Written> written)
+    {
+        var watch = Stopwatch.StartNew();
+        for (var done = 0; done < written.Count; )
+        {
+            var (path, number, bytes) = written[done];
+            using var answer = await _http.GetAsync(UrlOf(number, path), Token);
+            var body = await answer.Content.ReadAsByteArrayAsync(Token);
+            if (answer.StatusCode == HttpStatusCode.ServiceUnavailable && watch.Elapsed < Hanging.Limit)
+                continue;
+            if (answer.StatusCode != HttpStatusCode.OK)
+                Assert.Fail($"{path}: {await answer.Content.ReadAsStringAsync(Token)}");
+            Assert.True(body.AsSpan().SequenceEqual(ValueOf(number, bytes)), path);
+            done++;
+        }
+    }
+
+    private async Task AssertNeverOutOfMemoryAsync()
+    {
+        for (var i = 0; i < _processes.Count; i++)
+        {
+            await GetAsync("/health/live", process: i);
+            foreach (var trace in (string[])["out of memory", "OutOfMemory", "allocations failed"])
+                Assert.DoesNotContain(trace, _processes[i].Output + _processes[i].Errors, StringComparison.Ordinal);
+        }
+    }
+
+    private sealed record Written(string Path, int Number, int Bytes);
+}
