@@ -34,8 +34,8 @@ internal sealed record RunOptions
     public bool? Histories { get; init; }
 
     /// <summary>
-    /// The same without tiny bounds, tiny memory and histories, unless they were asked for. For a seed that is known to show
-    /// something else.
+    /// The same without tiny bounds, tiny memory and histories, unless they were asked for. For a seed that is known
+    /// to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with

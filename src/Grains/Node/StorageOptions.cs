@@ -13,7 +13,7 @@ public sealed class StorageOptions
     /// <summary>About the heap of a node without data.</summary>
     private const long EmptyNodeBytes = 96 << 20;
 
-    /// <summary>About what a further node in the same process adds. Most is for the counters of its dashboard.</summary>
+    /// <summary>About what a further node in the process adds, mostly for the counters of its dashboard.</summary>
     private const long FurtherNodeBytes = 32 << 20;
 
     /// <summary>A range without requests for this long is unloaded after a checkpoint.</summary>
