@@ -1,9 +1,7 @@
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Api.Tests.Serving;
-using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Api.Tests.Requests;
 

@@ -2,7 +2,6 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Tests.Life;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
