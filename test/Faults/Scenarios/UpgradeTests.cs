@@ -70,7 +70,8 @@ public sealed class UpgradeTests
         }
 
         await load.StopAsync();
-        var refused = load.Requests.Where(IsRefused).ToList();
+        // What ended before the first stop met only the release, which was still compiling its code.
+        var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var failed = refused.Where(request => !IsOfEndedTransaction(request, stops)).ToList();
         Report.Say($"{load.Requests.Count} other requests, {refused.Count - failed.Count} of ended transactions");
         var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));

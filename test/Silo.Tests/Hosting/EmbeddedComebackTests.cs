@@ -76,7 +76,7 @@ public sealed class EmbeddedComebackTests
                 string[] metrics = [];
                 await UntilAsync(
                     async () =>
-                        (metrics = (await GetAsync("/metrics"))?.Split('\n') ?? []).Contains(
+                        (metrics = (await GetMetricsAsync())?.Split('\n') ?? []).Contains(
                             $"graindb_node_comebacks_total{{otel_scope_name=\"GrainDb\"}} {count}"
                         ),
                     $"no comeback {count}"
@@ -118,6 +118,18 @@ public sealed class EmbeddedComebackTests
             catch (HttpRequestException) when (earlier.Count == 0)
             {
                 return null; // it does not listen yet
+            }
+        }
+
+        async Task<string?> GetMetricsAsync()
+        {
+            try
+            {
+                return await GetAsync("/metrics");
+            }
+            catch (HttpRequestException exception) when (exception.InnerException is IOException)
+            {
+                return null; // a host that is given up cuts off the answer that it has begun
             }
         }
 
