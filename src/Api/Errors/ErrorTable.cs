@@ -440,6 +440,14 @@ internal static class ErrorTable
             "No such conflict",
             "It was resolved, or replaced by newer conflicts. GET /v1/conflicts lists the stored ones."
         ),
+        NotApplied(
+            ErrorCode.LeaseEnded,
+            "lease_ended",
+            410,
+            "The lease has ended",
+            "It was not renewed in time, somebody ended it, or it never existed. It never lives again, "
+                + "and its keys are deleted. Stop the work that it protected, and get a new lease."
+        ),
     ];
 
     private static readonly ErrorRow[] ByCode = Index();

@@ -179,4 +179,7 @@ public enum ErrorCode
 
     /// <summary>The node, or too many replicas, have no memory for more data. Reads continue.</summary>
     MemoryFull,
+
+    /// <summary>The lease has ended, or never existed. It never lives again.</summary>
+    LeaseEnded,
 }

@@ -80,7 +80,15 @@ public sealed record TransactWrite(
     [property: Id(0)] string Keyspace,
     [property: Id(1)] KeyWrite Write,
     [property: Id(2)] long? Increment
-);
+)
+{
+    /// <summary>
+    /// The lease to which the key of a put belongs; null for none. The put must have no expiry. If the lease has ended,
+    /// the transaction fails with <see cref="ErrorCode.LeaseEnded"/>. Always null at a range.
+    /// </summary>
+    [Id(3)]
+    public string? Lease { get; init; }
+}
 
 /// <summary>A transaction in one request: checks, then reads, then writes, all on one state.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.transact-request")]
