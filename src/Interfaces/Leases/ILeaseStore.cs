@@ -6,9 +6,10 @@ namespace GrainDb.Interfaces.Leases;
 
 /// <summary>
 /// Leases, as a node offers them in its process. A lease lives while its holder renews it, and its keys are deleted
-/// when it ends. Expected failures are results: <see cref="ErrorCode.LeaseEnded"/> for a lease that has ended or never
-/// existed, <see cref="ErrorCode.InvalidRequest"/> for a text that is no id, and <see cref="ErrorCode.Unavailable"/>
-/// while the cluster has a node that does not know leases. Each timeout limits the whole operation.
+/// when it ends. Expected failures are results: <see cref="Errors.ErrorCode.LeaseEnded"/> for a lease that has ended or
+/// never existed, <see cref="Errors.ErrorCode.InvalidRequest"/> for a text that is no id, and
+/// <see cref="Errors.ErrorCode.Unavailable"/> while the cluster has a node that does not know leases. Each timeout
+/// limits the whole operation.
 /// </summary>
 /// <remarks>
 /// A put of <see cref="ITransactionStore.TransactAsync"/> names its lease in <see cref="TransactWrite.Lease"/>.
@@ -16,7 +17,7 @@ namespace GrainDb.Interfaces.Leases;
 public interface ILeaseStore
 {
     /// <summary>Grants a lease in this node's region. One whose outcome is unknown ends by itself.</summary>
-    /// <param name="timeToLive">Within the bounds of <see cref="LeaseLimits"/>; whole milliseconds count.</param>
+    /// <param name="timeToLive">Within the bounds of <see cref="LeaseLimits"/>, rounded up to milliseconds.</param>
     /// <param name="idempotency">Lets a repeated request get the same lease; null for none.</param>
     /// <param name="timeout">Limit for the whole operation.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
@@ -39,7 +40,7 @@ public interface ILeaseStore
 
     /// <summary>
     /// Stores a key that belongs to a lease, as <see cref="IKeyValueStore.WriteAsync"/> stores others. A condition that
-    /// does not hold is <see cref="ErrorCode.VersionMismatch"/>, with the key's version.
+    /// does not hold is <see cref="Errors.ErrorCode.VersionMismatch"/>, with the key's version.
     /// </summary>
     /// <param name="id">The lease.</param>
     /// <param name="keyspace">Name of a strong keyspace.</param>

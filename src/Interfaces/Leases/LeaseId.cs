@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Security.Cryptography;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
@@ -7,19 +8,29 @@ using GrainDb.Interfaces.Sagas;
 namespace GrainDb.Interfaces.Leases;
 
 /// <summary>
-/// Ids of leases: 128 random bits as hex digits. Like that of a saga, the id of a lease in a further region begins with
-/// that region and a colon.
+/// Ids of leases: 32 hex digits. The first six are the time to live in milliseconds, so that a renewal needs no read.
+/// The other 104 bits are random. Like that of a saga, the id of a lease in a further region begins with that region
+/// and a colon.
 /// </summary>
 public static class LeaseId
 {
-    private const int Digits = 32;
+    /// <summary>The hex digits of an id.</summary>
+    public const int Digits = 32;
+
+    /// <summary>How many of them are the time to live.</summary>
+    public const int TimeDigits = 6;
 
     private static readonly SearchValues<char> Hex = SearchValues.Create("0123456789abcdef");
 
     /// <summary>Draws an id that nobody can guess.</summary>
     /// <param name="region">The region that it names; null for none.</param>
-    public static string New(string? region) =>
-        SagaId.In(region, RandomNumberGenerator.GetHexString(Digits, lowercase: true));
+    /// <param name="timeToLive">Within the bounds of <see cref="LeaseLimits"/>. It is rounded up.</param>
+    public static string New(string? region, TimeSpan timeToLive) =>
+        SagaId.In(
+            region,
+            ((int)Math.Ceiling(timeToLive.TotalMilliseconds)).ToString("x6", CultureInfo.InvariantCulture)
+                + RandomNumberGenerator.GetHexString(Digits - TimeDigits, lowercase: true)
+        );
 
     /// <summary>Whether a text has the form of an id.</summary>
     public static bool IsValid([NotNullWhen(true)] string? id) =>
@@ -32,10 +43,20 @@ public static class LeaseId
         IsValid(id)
             ? null
             : Failure.NotApplied(
-                ErrorCode.InvalidRequest,
+                Errors.ErrorCode.InvalidRequest,
                 $"the lease is no id that a grant returned: {Digits} hex digits, perhaps after a region and a colon"
             );
 
     /// <summary>Returns the region that an id names; null if it names none.</summary>
     public static string? RegionOf(string id) => SagaId.RegionOf(id);
+
+    /// <summary>Returns the time to live of a valid id.</summary>
+    public static TimeSpan TimeToLiveOf(string id)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        var digits = id.AsSpan(id.Length - Digits, TimeDigits);
+        return TimeSpan.FromMilliseconds(
+            int.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
+        );
+    }
 }

@@ -19,7 +19,7 @@ public static class LeaseLimits
         timeToLive >= MinTimeToLive && timeToLive <= MaxTimeToLive
             ? null
             : Failure.NotApplied(
-                ErrorCode.InvalidRequest,
+                Errors.ErrorCode.InvalidRequest,
                 FormattableString.Invariant($"the ttl of a lease must be 2s to 1h; it is {timeToLive.TotalSeconds}s")
             );
 }

@@ -11,7 +11,9 @@ public sealed record LeasedKey(string Keyspace, ReadOnlyMemory<byte> Key);
 /// <summary>A lease that is alive, or a failure.</summary>
 public sealed record LeaseResult : IFailable<LeaseResult>
 {
-    /// <summary>Null on success. <see cref="ErrorCode.LeaseEnded"/> if the lease has ended, or never existed.</summary>
+    /// <summary>
+    /// Null on success. <see cref="Errors.ErrorCode.LeaseEnded"/> if the lease has ended, or never existed.
+    /// </summary>
     public Failure? Failure { get; init; }
 
     /// <summary>Its id (<see cref="LeaseId"/>).</summary>

@@ -84,7 +84,7 @@ public sealed record TransactWrite(
 {
     /// <summary>
     /// The lease to which the key of a put belongs; null for none. The put must have no expiry. If the lease has ended,
-    /// the transaction fails with <see cref="ErrorCode.LeaseEnded"/>. Always null at a range.
+    /// the transaction fails with <see cref="Errors.ErrorCode.LeaseEnded"/>. Always null at a range.
     /// </summary>
     [Id(3)]
     public string? Lease { get; init; }
