@@ -18,6 +18,7 @@ using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Http;
 using GrainDb.Grains.Topology;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Access;
@@ -121,7 +122,8 @@ public static class GrainDbNode
         services.AddSagas();
         services.AddBackups();
         services.AddFailover();
-        services.AddOrders(node.SagaHttp);
+        services.AddOrders();
+        services.AddHttpSagaServices(node.SagaHttp);
         services.AddSingleton<ReplicaTransport>();
         services.AddSingleton<StateLoading>();
         services.AddSingleton<AcceptorCalls>();

@@ -20,7 +20,8 @@ public static class GrainDbSilo
 
     /// <summary>
     /// Adds a node to the silo, and <see cref="LocalDatabase"/> to its services. Every silo of the cluster must call
-    /// this. The silo gets the node's name, and keeps its clustering, endpoints and other settings.
+    /// this. The silo gets the node's name, and keeps its clustering, endpoints and other settings. A node of
+    /// <c>GrainDb.Testing</c> keeps its name, data directory, bootstrap nodes and port, and takes the other settings.
     /// </summary>
     /// <param name="silo">The silo.</param>
     /// <param name="configure">
@@ -33,6 +34,12 @@ public static class GrainDbSilo
         ArgumentNullException.ThrowIfNull(silo);
         ArgumentNullException.ThrowIfNull(configure);
         var services = silo.Services;
+        if (PreparedNode.Find(services) is { IsConfigured: false } prepared)
+        {
+            prepared.Configure(services, configure);
+            return silo;
+        }
+
         if (services.Any(service => service.ServiceType == typeof(NodeOptions)))
             throw new InvalidOperationException("this silo already has a GrainDb node; a silo can have only one");
         var options = new GrainDbOptions();
@@ -45,20 +52,29 @@ public static class GrainDbSilo
         node.SharedHostSettings[nameof(options.Bootstrap)] = string.Join(',', node.BootstrapNodes);
         var threads = PoolMinimum.Value; // before the first use of DiskThreads replaces it
         DiskThreads.OfProcess.KeepAtLeast(threads);
-        silo.AddGrainDbNode(node, storage);
-        // Nodes find each other by this name, so no later setting may replace it.
-        services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
         services.AddPart<NameCheck>();
         services.AddPart<PermissionCheck>();
-        services.AddPart<UserGrains>();
-        services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
-        services.AddSingleton(provider => new LocalDatabase(
-            ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout)
-        ));
+        AddNode(silo, node, storage, options);
         if (options.HttpPort is { } port)
             services.AddHostedService(provider => new LoopbackHttp(provider, port));
         if (options.OnLost is { } onLost)
             LossReport.Register(services, onLost);
         return silo;
+    }
+
+    /// <summary>
+    /// Adds what a user's silo and a node of the test cluster both have. Read <paramref name="options"/> only in
+    /// factories: in the test cluster the application sets them after this call.
+    /// </summary>
+    internal static void AddNode(ISiloBuilder silo, NodeOptions node, StorageOptions storage, GrainDbOptions options)
+    {
+        var services = silo.Services;
+        silo.AddGrainDbNode(node, storage);
+        // Nodes find each other by this name, so no later setting may replace it.
+        services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
+        services.AddPart<UserGrains>();
+        services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout));
+        services.AddSingleton(provider => new LocalDatabase(provider.GetRequiredService<NodeAccess>()));
     }
 }

@@ -16,6 +16,7 @@ internal sealed class NodeAccess(
 )
 {
     private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
+    private volatile Failure? _refusal;
 
     public IKeyValueStore Keys => keys;
 
@@ -61,10 +62,15 @@ internal sealed class NodeAccess(
             cancellationToken
         );
 
+    /// <summary>Refuses all further calls. A killed node of the test cluster could still answer from memory.</summary>
+    public void Close(string reason) => _refusal = Failure.NotApplied(ErrorCode.Unavailable, reason);
+
     /// <summary>Not async, so that the request context stays empty until the calling method returns.</summary>
     private Task EnterAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (_refusal is { } refusal)
+            throw new GrainDbException(refusal);
         RequestContext.Clear(); // a placement hint for the user's grain would also place our grains
         return _ready.IsCompletedSuccessfully ? Task.CompletedTask : WaitUntilReadyAsync(cancellationToken);
     }

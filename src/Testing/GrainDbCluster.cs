@@ -7,6 +7,8 @@ using GrainDb.Grains.Links;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Server;
+using GrainDb.Server.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -72,10 +74,11 @@ public sealed class GrainDbCluster : IAsyncDisposable
 #pragma warning restore ORLEANSEXP003
             nodes.AddRange(region.Select(node => new ClusterNode(node.Name, region.Key, _ports.Take())));
             builder.ConfigureSiloHost(
-                (_, host) =>
-                    host.ConfigureContainer(new DefaultServiceProviderFactory(), services =>
-                        ShareMembership(services, region.Key)
-                    )
+                (_, host) => host.ConfigureContainer(new DefaultServiceProviderFactory(), services =>
+                    {
+                        ShareMembership(services, region.Key);
+                        ReportLoss(services);
+                    })
             );
             builder.ConfigureSilo(
                 (options, silo) => Configure(silo, nodes.FindIndex(node => node.Name == options.SiloName))
@@ -324,6 +327,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     {
         node.IsKilled = true;
         node.Server?.Kill();
+        node.Silo.ServiceProvider.GetRequiredService<NodeAccess>().Close($"{node} was killed");
         FilesOf(node).Crash();
         Network.Kill(node.Silo.ServiceProvider.GetRequiredService<NetworkMember>());
         _killed.Enqueue((node.Region, node.Silo.SiloAddress, EndKilledAsync(_silos[node.Region], node.Silo)));
@@ -515,7 +519,8 @@ public sealed class GrainDbCluster : IAsyncDisposable
         silo.Services.AddSingleton<IWalFileSystem>(
             new CrashableFileSystem(new NativeFileSystem(), syncs: !_plan.IsTemporary)
         );
-        silo.AddGrainDbNode(
+        PreparedNode.AddTo(
+            silo,
             new NodeOptions
             {
                 Name = name,
@@ -533,6 +538,19 @@ public sealed class GrainDbCluster : IAsyncDisposable
             _plan.Storage
         );
         _plan.ConfigureNode(name, silo);
+    }
+
+    /// <summary>
+    /// Calls the application's <see cref="GrainDbOptions.OnLost"/>. This comes last, because Orleans' test host adds a
+    /// handler of fatal errors after the application's code. A killed process reports nothing.
+    /// </summary>
+    private static void ReportLoss(IServiceCollection services)
+    {
+        if (PreparedNode.Find(services)?.Options.OnLost is not { } onLost)
+            return;
+        var member = (NetworkMember)
+            services.Last(service => service.ServiceType == typeof(NetworkMember)).ImplementationInstance!;
+        LossReport.Register(services, reason => member.IsDead ? Task.CompletedTask : onLost(reason));
     }
 
     /// <summary>Puts a switch before the table that the silos share.</summary>

@@ -21,8 +21,8 @@ public sealed class GrainDbClusterOptions
     public string? DataDirectory { get; init; }
 
     /// <summary>
-    /// Adds to each node what your test needs there: your grains' services, or logging. It is called at every start of
-    /// a node.
+    /// Adds to each node what your test needs there: your grains' services, logging, or your application's own call of
+    /// <c>AddGrainDb</c>. It is called at every start of a node.
     /// </summary>
     public Action<ISiloBuilder>? ConfigureNode { get; init; }
 

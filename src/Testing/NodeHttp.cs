@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Api;
+using GrainDb.Server.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -25,7 +26,7 @@ internal sealed class NodeHttp : IAsyncDisposable
                 kestrel.Listen(node.EndPoint, listen => listen.Use(next => connection => ServeAsync(next, connection)))
             );
         builder.Services.AddRouting();
-        builder.Services.AddGrainDbApi(new ApiOptions());
+        builder.Services.AddGrainDbApi(LoopbackHttp.OptionsOf(node.Silo.ServiceProvider));
         builder.Services.AddServicesOfNode(node.Silo.ServiceProvider);
         _application = builder.Build();
         _application.MapGrainDbApi();

@@ -46,6 +46,8 @@ public sealed class StorageOptions
     /// <summary>The memory for requests that are under way, beside <see cref="MemoryBudgetBytes"/>.</summary>
     internal long TransitBytes => MemoryBudgetBytes / 4;
 
+    internal StorageOptions Copy() => (StorageOptions)MemberwiseClone();
+
     /// <summary>The memory for the data of so many nodes together, which run in this process.</summary>
     internal static long DefaultBudgetOf(int nodes)
     {

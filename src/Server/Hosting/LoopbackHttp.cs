@@ -27,18 +27,20 @@ internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposab
 
         // Otherwise a web page could reach the API through a name of its own that resolves to 127.0.0.1.
         builder.Services.AddHostFiltering(filter => filter.AllowedHosts = ["localhost", "127.0.0.1"]);
-        builder.Services.AddGrainDbApi(
-            new ApiOptions
-            {
-                MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes,
-                TransitBytes = node.GetRequiredService<StorageOptions>().TransitBytes,
-            }
-        );
+        builder.Services.AddGrainDbApi(OptionsOf(node));
         builder.Services.AddServicesOfNode(node);
         _application = builder.Build();
         _application.UseHostFiltering();
         _application.MapGrainDbApi();
     }
+
+    /// <summary>The API's limits that follow from the node's settings.</summary>
+    public static ApiOptions OptionsOf(IServiceProvider node) =>
+        new()
+        {
+            MaxValueBytes = node.GetRequiredService<NodeOptions>().MaxValueBytes,
+            TransitBytes = node.GetRequiredService<StorageOptions>().TransitBytes,
+        };
 
     public Task StartAsync(CancellationToken cancellationToken) => _application.StartAsync(cancellationToken);
 
