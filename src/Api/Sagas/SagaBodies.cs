@@ -87,8 +87,9 @@ public sealed record SagaStepBody
     public string? WaitFor { get; init; }
 
     [Description(
-        "Template of the service's input: any JSON. Strings like $.id, $.input.x, "
-            + "$.steps.name.x or $.signals.name.x are replaced by values of the saga. By default the saga's input."
+        "Template of the service's input: any JSON. Strings like $.id, $.input.x[0].y, "
+            + "$.steps.name.x or $.signals.name.x are replaced by values of the saga. "
+            + "Other syntax of JSONPath is refused. By default the saga's input."
     )]
     public JsonElement? Input { get; init; }
 }

@@ -58,7 +58,9 @@ internal static class SagaRoutes
             .WithDescription(
                 "A stored definition never changes; store a changed one as a new version. "
                     + "The JSON is checked first, then the steps, then the services. "
-                    + "An error lists everything that the first failed check found."
+                    + "An error lists everything that the first failed check found. "
+                    + "In the input of a step, strings like $.id, $.input.x[0].y, $.steps.name.x or $.signals.name.x "
+                    + "stand for values of the saga. Other syntax of JSONPath is refused."
             )
             .WithJsonBody(typeof(SagaDefinitionBody), required: true)
             .WithAnswer(StatusCodes.Status201Created, "Stored.", typeof(SagaDefinitionDocument))

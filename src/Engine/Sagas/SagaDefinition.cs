@@ -77,6 +77,23 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
     }
 
     /// <summary>
+    /// Returns the paths with syntax that no saga can read, such as <c>[*]</c>. A new definition must have none. Those
+    /// that earlier versions have stored continue to work.
+    /// </summary>
+    public IReadOnlyList<string> FindUnsupportedPaths() =>
+        [
+            .. Steps.SelectMany(step =>
+                SagaTemplate.FindUnsupported(step.Input).Select(problem => $"step '{step.Name}': input: {problem}")
+            ),
+        ];
+
+    /// <summary>Returns a path that needs <see cref="SagaState.HasExtendedPaths"/>; null if there is none.</summary>
+    public string? FindExtendedPath() =>
+        Steps
+            .SelectMany(step => SagaTemplate.Texts(step.Input))
+            .FirstOrDefault(text => SagaPath.Of(text)?.IsExtendedIn(this) ?? false);
+
+    /// <summary>
     /// Returns the first and last position of the steps that run in parallel with the one at <paramref name="index"/>.
     /// </summary>
     internal (int First, int Last) GroupOf(int index)

@@ -38,6 +38,11 @@ public abstract record SagaEvent(DateTimeOffset At)
     {
         /// <summary>The trace of the request that started the saga (W3C <c>traceparent</c>); null for none.</summary>
         public string? TraceParent { get; init; }
+
+        /// <summary>
+        /// See <see cref="SagaState.HasExtendedPaths"/>. Releases up to 5468e57a cannot read a row in which it is true.
+        /// </summary>
+        public bool HasExtendedPaths { get; init; }
     }
 
     /// <summary>

@@ -20,6 +20,7 @@ public sealed record SagaState
         Input = started.Input;
         StartedAt = started.At;
         TraceParent = started.TraceParent;
+        HasExtendedPaths = started.HasExtendedPaths;
         Steps = [.. definition.Steps.Select(step => new SagaStepState(step))];
     }
 
@@ -37,6 +38,12 @@ public sealed record SagaState
 
     /// <summary>The trace of the request that started the saga; null for none.</summary>
     public string? TraceParent { get; }
+
+    /// <summary>
+    /// Whether its paths can have indexes, and name steps and signals with a dot. It is fixed at the start, so that
+    /// every node builds the same inputs at any time.
+    /// </summary>
+    public bool HasExtendedPaths { get; }
 
     /// <summary>The number of rows, which is also the sequence number of the next one.</summary>
     public int Rows { get; private init; } = 1;

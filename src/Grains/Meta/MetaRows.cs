@@ -159,6 +159,12 @@ internal sealed record NodeRow(
     public const int SignsTransactions = 8;
 
     /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node reads indexes in the paths of sagas: no saga uses them
+    /// before all nodes do.
+    /// </summary>
+    public const int ExtendsSagaPaths = 8;
+
+    /// <summary>
     /// The <see cref="RecordFormat"/> from which on a node knows <see cref="ErrorCode.MemoryFull"/>: no refusal has
     /// that code before all nodes do.
     /// </summary>

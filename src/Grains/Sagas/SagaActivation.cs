@@ -22,6 +22,7 @@ namespace GrainDb.Grains.Sagas;
 internal abstract class SagaActivation(
     SagaLog log,
     SagaDefinitions definitions,
+    SagaPathGate paths,
     SagaCalls calls,
     SagaHomes homes,
     MemoryGuard memory,
@@ -141,6 +142,8 @@ internal abstract class SagaActivation(
             : await definitions.FindNewestAsync(start.Definition, timeout, CancellationToken.None);
         if (failure is not null)
             return SagaAnswer.Failed(failure);
+        if (await paths.ConfirmAsync(definition!, budget.Left, CancellationToken.None) is { } unconfirmed)
+            return SagaAnswer.Failed(unconfirmed);
         if (await CatchUpAsync(budget.Left) is { } unread)
             return SagaAnswer.Failed(unread);
 
@@ -159,6 +162,7 @@ internal abstract class SagaActivation(
                     start.Version is not null && !start.IsSameOnAnyVersion,
                     input,
                     start.TraceParent,
+                    paths.IsOpen,
                     done
                 ),
             budget.Left

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
 
@@ -19,7 +20,9 @@ internal sealed class SagaDefinitions(
     SagaRows rows,
     IKeyValueStore keys,
     SagaServiceRegistry services,
-    IEnumerable<SagaDefinition> builtIn
+    SagaPathGate paths,
+    IEnumerable<SagaDefinition> builtIn,
+    ILogger<SagaDefinitions> logger
 )
 {
     /// <summary>Beyond this number the cache is cleared.</summary>
@@ -56,12 +59,16 @@ internal sealed class SagaDefinitions(
             problems = [.. services.FindProblems(definition)];
         if (definition is null || problems.Count > 0)
             return SagaDefinitionAnswer.Failed(Unusable(problems));
+
+        // What an earlier version has stored can be stored again.
+        problems = [.. definition.FindUnreachable(), .. definition.FindUnsupportedPaths()];
+        var whyNotNew =
+            problems.Count > 0
+                ? Unusable(problems)
+                : await paths.WhyNotStoreAsync(definition, timeout, cancellationToken);
         return
-            definition.FindUnreachable() is { Count: > 0 } unreachable
-            && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
-            ? SagaDefinitionAnswer.Failed(
-                absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(unreachable) : absent
-            )
+            whyNotNew is not null && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
+            ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? whyNotNew : absent)
             : await PutAsync(definition, stamp, timeout, cancellationToken);
     }
 
@@ -142,6 +149,8 @@ internal sealed class SagaDefinitions(
             ?? throw new InvalidDataException(
                 $"definition {name} version {version} cannot be read: {string.Join("; ", problems)}"
             );
+        if (definition.FindUnsupportedPaths() is [var unsupported, ..])
+            SagasLog.UnsupportedPath(logger, name, version, unsupported);
         if (_known.Count >= MaxKnown)
             _known.Clear();
         return (null, _known[(name, version)] = services.ToRunnable(definition));

@@ -45,6 +45,13 @@ internal static partial class SagasLog
     )]
     public static partial void NotStored(ILogger logger, string name, int version, string reason);
 
+    [LoggerMessage(
+        1620,
+        LogLevel.Warning,
+        "saga definition {Name} version {Version} has a path that gives no value; store a new version: {Problem}"
+    )]
+    public static partial void UnsupportedPath(ILogger logger, string name, int version, string problem);
+
     [LoggerMessage(1607, LogLevel.Error, "range {Range}: a row of the saga index is unreadable")]
     public static partial void UnreadableIndex(ILogger logger, Exception exception, RangeId range);
 

@@ -3,6 +3,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Orders;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GrainDb.Cluster.Tests.Orders;
 
@@ -234,7 +235,9 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
             cluster.Nodes.Service<SagaRows>(0),
             cluster.Nodes.Keys(0),
             cluster.Nodes.Service<SagaServiceRegistry>(0),
-            builtIn
+            cluster.Nodes.Service<SagaPathGate>(0),
+            builtIn,
+            NullLogger<SagaDefinitions>.Instance
         );
 
         Assert.Null((await definitions.FindNewestAsync("early", GrainDbCluster.Timeout, cancellationToken)).Failure);

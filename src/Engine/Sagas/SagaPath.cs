@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace GrainDb.Engine.Sagas;
+
+/// <summary>
+/// A reference to a value of a saga, such as <c>$.input.lines[0].sku</c>: a root, then names of members and indexes.
+/// <para>
+/// Releases up to 5468e57a take all that stands between two dots for one name. Their sagas keep that reading, because a
+/// participant refuses a call whose input differs from the first. Other sagas have
+/// <see cref="SagaState.HasExtendedPaths"/>: indexes, and steps and signals with a dot in their name. That reading only
+/// finds values where the plain one finds none.
+/// </para>
+/// </summary>
+internal sealed class SagaPath
+{
+    private const string Prefix = "$.";
+    private const string Steps = "steps";
+    private const string Signals = "signals";
+
+    private readonly string _text;
+
+    /// <summary>What stands between the dots. The first segment is the root.</summary>
+    private readonly Segment[] _segments;
+
+    private SagaPath(string text)
+    {
+        _text = text;
+        _segments = Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse);
+    }
+
+    private Segment Root => _segments[0];
+
+    /// <summary>Returns the path that a string of a template stands for; null if it is a text.</summary>
+    public static SagaPath? Of(string text) => text.StartsWith(Prefix, StringComparison.Ordinal) ? new(text) : null;
+
+    /// <summary>Returns why no saga can use the path; null if one can. It accepts all stored paths.</summary>
+    public string? FindProblem(IReadOnlySet<string> earlierSteps) =>
+        _segments switch
+        {
+            [{ Text: "id" }] or [{ Name: "input" }, ..] or [{ Text: Signals }, _, ..] => null,
+            [{ Text: Steps }, var step, ..] => Sources().Any(source => earlierSteps.Contains(source.Name))
+                ? null
+                : $"'{step.Name}' is not an earlier step",
+            _ => $"'{_text}' is unknown; use $.id, $.input, $.steps.{{name}} or $.signals.{{name}}",
+        };
+
+    /// <summary>Returns why the path cannot give what its author means; null if it can.</summary>
+    public string? FindUnsupported()
+    {
+        if (!Array.TrueForAll(_segments, segment => segment.IsSupported))
+            return $"'{_text}' is not supported; a path has only .member and [n], with a whole number n from 0";
+        return
+            _segments is [{ Text: Signals }, var signal, ..]
+            && !SagaDefinition.IsName(signal.Name, SagaLimits.MaxNameLength)
+            ? $"'{_text}' names no signal; a signal's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -"
+            : null;
+    }
+
+    /// <summary>Whether it has an index, or names a step or an awaited signal of the definition with a dot.</summary>
+    public bool IsExtendedIn(SagaDefinition definition) =>
+        Array.Exists(_segments, segment => segment.Indexes.Length > 0)
+        || (
+            Root.Text is Steps or Signals
+            && Sources()
+                .Skip(1)
+                .Any(source =>
+                    definition.Steps.Any(step => source.Name == (Root.Text == Steps ? step.Name : step.WaitFor))
+                )
+        );
+
+    /// <summary>Returns the value; undefined if it is missing.</summary>
+    public JsonElement Resolve(SagaState saga) =>
+        Root switch
+        {
+            { Text: "id" } => Below(JsonSerializer.SerializeToElement(saga.Id, SagaJson.Options), 0, saga),
+            { Name: "input" } => Below(saga.Input, 0, saga),
+            { Text: Steps } => BelowSource(saga.OutputOf, saga),
+            { Text: Signals } => BelowSource(saga.PayloadOf, saga),
+            _ => default,
+        };
+
+    /// <summary>The steps or signals that the path can mean, the shortest first, and where each ends.</summary>
+    private IEnumerable<(string Name, int Last)> Sources()
+    {
+        var before = "";
+        for (var last = 1; last < _segments.Length && before.Length < SagaLimits.MaxNameLength; last++)
+        {
+            yield return (before + _segments[last].Name, last);
+            before += $"{_segments[last].Text}.";
+        }
+    }
+
+    private JsonElement BelowSource(Func<string, JsonElement> valueOf, SagaState saga) =>
+        (saga.HasExtendedPaths ? Sources() : Sources().Take(1))
+            .Select(source => Below(valueOf(source.Name), source.Last, saga))
+            .FirstOrDefault(found => found.ValueKind != JsonValueKind.Undefined);
+
+    /// <summary>Follows the rest of the path from the value that segment <paramref name="at"/> names.</summary>
+    private JsonElement Below(JsonElement value, int at, SagaState saga)
+    {
+        value = ElementOf(value, _segments[at].Indexes, saga);
+        foreach (var segment in _segments.AsSpan(at + 1))
+        {
+            if (value.ValueKind != JsonValueKind.Object)
+                return default;
+
+            // A member that is called `a[0]` comes first, as in the plain reading.
+            value =
+                value.TryGetProperty(segment.Text, out var member) ? member
+                : value.TryGetProperty(segment.Name, out member) ? ElementOf(member, segment.Indexes, saga)
+                : default;
+        }
+
+        return value;
+    }
+
+    private static JsonElement ElementOf(JsonElement value, int[] indexes, SagaState saga)
+    {
+        foreach (var index in indexes)
+        {
+            if (!saga.HasExtendedPaths || value.ValueKind != JsonValueKind.Array || index >= value.GetArrayLength())
+                return default;
+            value = value[index];
+        }
+
+        return value;
+    }
+
+    /// <summary>A name with its indexes, such as <c>rows[2][0]</c>. Any other text is a name as a whole.</summary>
+    private sealed record Segment(string Text, string Name, int[] Indexes)
+    {
+        /// <summary>
+        /// False for what JSONPath and its dialects read as a descent, wildcard, selector, filter, function, quotation
+        /// or escape.
+        /// </summary>
+        public bool IsSupported =>
+            Name is not ("" or "*" or ['\'' or '"' or '?' or '(', ..] or [.., '\\'] or [.., '(', ')'])
+            && !Name.AsSpan().ContainsAny('[', ']');
+
+        public static Segment Parse(string text)
+        {
+            var open = text.IndexOf('[', StringComparison.Ordinal);
+            if (open <= 0 || text[^1] != ']')
+                return new(text, text, []);
+            var indexes = Array.ConvertAll(text[(open + 1)..^1].Split("]["), ParseIndex);
+            return indexes.Contains(-1) ? new(text, text, []) : new(text, text[..open], indexes);
+        }
+
+        /// <returns>-1 if the text is no index.</returns>
+        private static int ParseIndex(string digits) =>
+            int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index : -1;
+    }
+}
