@@ -7,6 +7,7 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
+using GrainDb.Cli.Sagas;
 
 namespace GrainDb.Cli;
 
@@ -85,6 +86,21 @@ public static class Verbs
             new WatchVerb(),
             new HistoryVerb(),
             new TransactVerb(),
+            new Command("saga", "Define, start, inspect and steer sagas.\nExample: graindb saga list --status stuck")
+            {
+                new DefineSagaVerb(),
+                new StartSagaVerb(),
+                new ListSagasVerb(),
+                new ShowSagaVerb(),
+                new SignalSagaVerb(),
+                SagaActionVerb.Cancel(),
+                SagaActionVerb.Pause(),
+                SagaActionVerb.Resume(),
+                SagaActionVerb.Close(),
+                SagaActionVerb.Retry(),
+                SagaActionVerb.Skip(),
+                SagaActionVerb.MarkUndone(),
+            },
             new StatusVerb(),
             new RingVerb(),
             new RegionsVerb(),

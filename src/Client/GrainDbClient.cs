@@ -22,7 +22,7 @@ public sealed class GrainDbClient : IDisposable
     public const string TelemetryName = "GrainDb.Client";
 
     private const string TransactionOperation = "transaction";
-    private const string NeedsReflection =
+    internal const string NeedsReflection =
         "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
 
     /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
@@ -316,7 +316,7 @@ public sealed class GrainDbClient : IDisposable
 
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    private static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    internal static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
 
     private async Task<T> RepeatAsync<T>(
         Func<Transaction, Task<T>> work,

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Client;
@@ -26,4 +27,43 @@ public sealed record Saga(
     /// <summary>Whether every step had its effect.</summary>
     [JsonIgnore]
     public bool IsCompleted => Status == "completed";
+
+    /// <summary>Whether it begins no new calls until it is resumed.</summary>
+    [JsonPropertyName("paused")]
+    public bool IsPaused { get; init; }
+
+    /// <summary>Its steps, in the order of the definition.</summary>
+    public IReadOnlyList<SagaStepState> Steps
+    {
+        get => field ?? [];
+        init;
+    }
+
+    /// <summary>Compares the members that the constructor takes, so two reads of an unchanged saga are equal.</summary>
+    public bool Equals(Saga? other) =>
+        other is not null
+        && (Id, Definition, Version, Status, Step, Reason, EndedAt)
+            == (other.Id, other.Definition, other.Version, other.Status, other.Step, other.Reason, other.EndedAt);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Id, Definition, Version, Status, Step, Reason, EndedAt);
 }
+
+/// <summary>One step of a saga, as it was when the database answered.</summary>
+/// <param name="Name">Its name in the definition.</param>
+/// <param name="Status">
+/// <c>notStarted</c>, <c>scheduled</c>, <c>completed</c>, <c>rejected</c>, <c>skipped</c>, <c>undoing</c> or
+/// <c>undone</c>.
+/// </param>
+/// <param name="FailedAttempts">The failed attempts in the present direction, forward or undoing.</param>
+/// <param name="Reason">Why its last attempt failed, or why a person settled it; otherwise null.</param>
+/// <param name="Input">What its service gets; null before it is scheduled, and for the JSON value null.</param>
+/// <param name="Output">What its service answered, or the output of a skip; null for none.</param>
+public sealed record SagaStepState(
+    string Name,
+    string Status,
+    int FailedAttempts,
+    string? Reason,
+    JsonElement? Input,
+    JsonElement? Output
+);

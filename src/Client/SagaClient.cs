@@ -1,12 +1,13 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 
 namespace GrainDb.Client;
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their required parameters tell them apart.
 
 /// <summary>
 /// Business processes that the database runs to their end, whichever node dies. All methods throw a
@@ -14,8 +15,6 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class SagaClient
 {
-    private const string MediaType = "application/json";
-
     private readonly Transport _transport;
 
     internal SagaClient(Transport transport) => _transport = transport;
@@ -35,14 +34,8 @@ public sealed class SagaClient
         CancellationToken cancellationToken = default
     )
     {
-        ArgumentException.ThrowIfNullOrEmpty(definition);
-        var call = Call.Write(
-            HttpMethod.Put,
-            $"/v1/saga-definitions/{Uri.EscapeDataString(definition)}/{version}",
-            body: Encoding.UTF8.GetBytes(json),
-            mediaType: MediaType
-        );
-        (await _transport.SendAsync(call.Named("saga.define"), cancellationToken)).Require();
+        var call = SagaCalls.Define(definition, version, Encoding.UTF8.GetBytes(json));
+        (await _transport.SendAsync(call, cancellationToken)).Require();
     }
 
     /// <summary>
@@ -64,33 +57,27 @@ public sealed class SagaClient
         T input,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentException.ThrowIfNullOrEmpty(definition);
-        ArgumentException.ThrowIfNullOrEmpty(id);
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body))
-        {
-            json.WriteStartObject();
-            json.WriteString("id"u8, id);
-            json.WriteString("definition"u8, definition);
-            json.WritePropertyName("input"u8);
-            JsonSerializer.Serialize(json, input, type);
-            json.WriteEndObject();
-        }
+    ) => await SendAsync(SagaCalls.Start(definition, id, ToJson(input, type)), cancellationToken);
 
-        return await SendAsync(
-            "saga.start",
-            Call.Write(HttpMethod.Post, "/v1/sagas", body: body.WrittenMemory, mediaType: MediaType),
-            cancellationToken
-        );
-    }
+    /// <summary>Starts a saga, once for its id. The input becomes JSON by reflection, as in a keyspace.</summary>
+    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
+    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    public Task<Saga> StartAsync<T>(
+        string definition,
+        string id,
+        T input,
+        CancellationToken cancellationToken = default
+    ) => StartAsync(definition, id, input, GrainDbClient.Reflect<T>(), cancellationToken);
+
+    /// <summary>Starts a saga whose input is null, once for its id.</summary>
+    public Task<Saga> StartAsync(string definition, string id, CancellationToken cancellationToken = default) =>
+        SendAsync(SagaCalls.Start(definition, id, input: default), cancellationToken);
 
     /// <summary>Reads a saga.</summary>
     /// <param name="id">Its id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync("saga.get", Call.Harmless(HttpMethod.Get, PathOf(id)), cancellationToken);
+        SendAsync(SagaCalls.Get(id), cancellationToken);
 
     /// <summary>
     /// Waits until a saga has ended. That can take days, for example when it waits for a signal or a person.
@@ -100,12 +87,45 @@ public sealed class SagaClient
     /// <returns>The saga: <see cref="Saga.IsCompleted"/>, undone, or closed by a person.</returns>
     public async Task<Saga> WaitAsync(string id, CancellationToken cancellationToken = default)
     {
-        // An attempt has at least half of the time limit, and an answer needs some of that.
-        var path = $"{PathOf(id)}?wait={Durations.Format(_transport.Timeout / 4)}";
         Saga saga;
-        do saga = await SendAsync("saga.wait", Call.Harmless(HttpMethod.Get, path), cancellationToken);
+        do saga = await SendAsync(SagaCalls.Wait(id, _transport.Timeout), cancellationToken);
         while (saga.EndedAt is null);
         return saga;
+    }
+
+    /// <summary>Lists sagas in no particular order. One that ends meanwhile can appear twice.</summary>
+    /// <param name="filter">Null for all sagas, running and ended.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async IAsyncEnumerable<SagaSummary> ListAsync(
+        SagaFilter? filter = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        string? cursor = null;
+        do
+        {
+            var answer = await _transport.SendAsync(SagaCalls.List(filter ?? new(), cursor), cancellationToken);
+            var page = answer.Read(WireJson.Default.SagaPage);
+            foreach (var saga in page.Items)
+                yield return saga;
+            cursor = page.Cursor;
+        } while (cursor is not null);
+    }
+
+    /// <summary>Returns the events of a saga so far, the oldest first.</summary>
+    public async IAsyncEnumerable<SagaEvent> HistoryAsync(
+        string id,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        SagaHistoryPage? page = null;
+        do
+        {
+            var answer = await _transport.SendAsync(SagaCalls.History(id, page?.Next ?? 0), cancellationToken);
+            page = answer.Read(WireJson.Default.SagaHistoryPage);
+            foreach (var json in page.Events)
+                yield return new(json);
+        } while (page is { Complete: false, Events.Count: > 0 });
     }
 
     /// <summary>Sends a signal for which a step may wait. Only the first signal of a name counts.</summary>
@@ -121,21 +141,17 @@ public sealed class SagaClient
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        var body = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        return SendAsync(
-            "saga.signal",
-            Call.Write(
-                HttpMethod.Post,
-                $"{PathOf(id)}/signals/{Uri.EscapeDataString(name)}",
-                body: body,
-                mediaType: MediaType
-            ),
-            cancellationToken
-        );
-    }
+    ) => SendAsync(SagaCalls.Signal(id, name, ToJson(value, type)), cancellationToken);
+
+    /// <summary>Sends a signal. Its value becomes JSON by reflection, as a keyspace's values do.</summary>
+    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
+    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    public Task<Saga> SignalAsync<T>(string id, string name, T value, CancellationToken cancellationToken = default) =>
+        SignalAsync(id, name, value, GrainDbClient.Reflect<T>(), cancellationToken);
+
+    /// <summary>Sends a signal without a value.</summary>
+    public Task<Saga> SignalAsync(string id, string name, CancellationToken cancellationToken = default) =>
+        SendAsync(SagaCalls.Signal(id, name, value: default), cancellationToken);
 
     /// <summary>
     /// Lets the saga undo all its steps. After its point of no return that is refused with <c>saga_past_pivot</c>.
@@ -143,14 +159,83 @@ public sealed class SagaClient
     /// <param name="id">The saga's id.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<Saga> CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        SendAsync("saga.cancel", Call.Write(HttpMethod.Post, $"{PathOf(id)}/cancel"), cancellationToken);
+        SendAsync(SagaCalls.Act(id, "cancel", reason: null), cancellationToken);
 
-    private static string PathOf(string id)
+    /// <summary>Lets the saga begin no new calls. Those under way continue.</summary>
+    public Task<Saga> PauseAsync(string id, CancellationToken cancellationToken = default) =>
+        SendAsync(SagaCalls.Act(id, "pause", reason: null), cancellationToken);
+
+    /// <summary>Continues a paused saga.</summary>
+    public Task<Saga> ResumeAsync(string id, CancellationToken cancellationToken = default) =>
+        SendAsync(SagaCalls.Act(id, "resume", reason: null), cancellationToken);
+
+    /// <summary>Tries a step or its compensation again, with all its attempts. The history keeps the reason.</summary>
+    public Task<Saga> RetryStepAsync(
+        string id,
+        string step,
+        string reason,
+        CancellationToken cancellationToken = default
+    ) => SendAsync(SagaCalls.ActOnStep(id, step, "retry", reason, output: default), cancellationToken);
+
+    /// <summary>
+    /// Treats a step as completed. If the saga turns back later, it undoes this step like any other.
+    /// </summary>
+    /// <typeparam name="T">Type of the output.</typeparam>
+    /// <param name="id">The saga's id.</param>
+    /// <param name="step">The step's name.</param>
+    /// <param name="reason">Why. The history keeps it.</param>
+    /// <param name="output">What later steps get as the step's output.</param>
+    /// <param name="type">Describes the type of the output.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public Task<Saga> SkipStepAsync<T>(
+        string id,
+        string step,
+        string reason,
+        T output,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => SendAsync(SagaCalls.ActOnStep(id, step, "skip", reason, ToJson(output, type)), cancellationToken);
+
+    /// <summary>Treats a step as completed. Its output becomes JSON by reflection, as a keyspace's values do.</summary>
+    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
+    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    public Task<Saga> SkipStepAsync<T>(
+        string id,
+        string step,
+        string reason,
+        T output,
+        CancellationToken cancellationToken = default
+    ) => SkipStepAsync(id, step, reason, output, GrainDbClient.Reflect<T>(), cancellationToken);
+
+    /// <summary>Treats a step as completed, without an output.</summary>
+    public Task<Saga> SkipStepAsync(
+        string id,
+        string step,
+        string reason,
+        CancellationToken cancellationToken = default
+    ) => SendAsync(SagaCalls.ActOnStep(id, step, "skip", reason, output: default), cancellationToken);
+
+    /// <summary>Treats a step as undone, after you have undone it yourself. The history keeps the reason.</summary>
+    public Task<Saga> MarkUndoneAsync(
+        string id,
+        string step,
+        string reason,
+        CancellationToken cancellationToken = default
+    ) => SendAsync(SagaCalls.ActOnStep(id, step, "mark-undone", reason, output: default), cancellationToken);
+
+    /// <summary>Ends a saga as it is, after you have taken care of the rest. The history keeps the reason.</summary>
+    public Task<Saga> CloseAsync(string id, string reason, CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(id);
-        return $"/v1/sagas/{Uri.EscapeDataString(id)}";
+        ArgumentException.ThrowIfNullOrWhiteSpace(reason);
+        return SendAsync(SagaCalls.Act(id, "close", reason), cancellationToken);
     }
 
-    private async Task<Saga> SendAsync(string operation, Call call, CancellationToken cancellationToken) =>
-        (await _transport.SendAsync(call.Named(operation), cancellationToken)).Read(WireJson.Default.Saga);
+    private static ReadOnlyMemory<byte> ToJson<T>(T value, JsonTypeInfo<T> type)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        return new JsonFormat<T>(type).Write(value).Bytes;
+    }
+
+    private async Task<Saga> SendAsync(Call call, CancellationToken cancellationToken) =>
+        (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.Saga);
 }

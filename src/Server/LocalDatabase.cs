@@ -27,6 +27,9 @@ public sealed class LocalDatabase
 
     internal LocalDatabase(NodeAccess node) => _node = node;
 
+    /// <summary>Defines, starts and steers sagas.</summary>
+    public LocalSagas Sagas => field ??= new(_node);
+
     /// <summary>A keyspace whose values are bytes.</summary>
     public LocalKeyspace<byte[]> Keyspace(string name) => new(_node, name, Bytes);
 

@@ -2,7 +2,9 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Server;
 
@@ -12,6 +14,7 @@ internal sealed class NodeAccess(
     ITransactionStore transactions,
     IKeyspaceCatalog keyspaces,
     IClusterView cluster,
+    IServiceProvider services,
     TimeSpan timeout
 )
 {
@@ -23,6 +26,11 @@ internal sealed class NodeAccess(
     public ITransactionStore Transactions => transactions;
 
     public IKeyspaceCatalog Keyspaces => keyspaces;
+
+    /// <summary>Resolved at each use, because saga services can depend on <see cref="LocalDatabase"/>.</summary>
+    public ISagaStore Sagas => services.GetRequiredService<ISagaStore>();
+
+    public TimeProvider Time => services.GetRequiredService<TimeProvider>();
 
     public IClusterView Cluster => cluster;
 

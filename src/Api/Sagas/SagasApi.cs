@@ -14,9 +14,6 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
 {
     private const int DefaultLimit = 100;
 
-    /// <summary>A status in requests that means both stuck statuses.</summary>
-    private const string Stuck = "stuck";
-
     /// <summary>Longer than the database keeps any saga.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(3650);
 
@@ -105,12 +102,7 @@ internal sealed class SagasApi(ISagaStore sagas, ApiOptions options, NodeStop st
         var page = await sagas.ListAsync(
             new SagaQuery
             {
-                Statuses =
-                [
-                    .. (query.Text("status")?.Split(',') ?? []).SelectMany(status =>
-                        status == Stuck ? ["stuckForward", "stuckBackward"] : new[] { status }
-                    ),
-                ],
+                Statuses = SagaQuery.ParseStatuses(query.Text("status")),
                 Definition = query.Text("definition"),
                 Region = query.Text("region"),
                 Step = query.Text(SagaRequest.StepParameter),

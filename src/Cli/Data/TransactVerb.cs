@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
@@ -44,7 +43,9 @@ internal sealed class TransactVerb : Verb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var body = ToUtf8(await context.ReadInputAsync(context.Get(_file), MaxDocumentBytes, cancellationToken));
+        var body = JsonInput.ToUtf8(
+            await context.ReadInputAsync(context.Get(_file), MaxDocumentBytes, cancellationToken)
+        );
         var request = Parse(body);
         var call =
             request.Items("writes").Count > 0
@@ -57,16 +58,6 @@ internal sealed class TransactVerb : Verb
             Print(context.Output, request, answer);
         return answer.Flag("committed") ? ExitCode.Success : ExitCode.No;
     }
-
-    /// <summary>Notepad and PowerShell write byte-order marks and UTF-16.</summary>
-    private static byte[] ToUtf8(byte[] file) =>
-        file switch
-        {
-            [0xEF, 0xBB, 0xBF, .. var rest] => rest,
-            [0xFF, 0xFE, .. var rest] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, rest),
-            [0xFE, 0xFF, .. var rest] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, rest),
-            _ => file,
-        };
 
     private static JsonElement Parse(byte[] body)
     {

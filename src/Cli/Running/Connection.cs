@@ -29,6 +29,9 @@ internal sealed class Connection : IDisposable
 
     public GrainDbClient Client { get; }
 
+    /// <summary>Time limit of a request with all its attempts.</summary>
+    public TimeSpan Timeout => _transport.Timeout;
+
     public Task<JsonElement> GetAsync(string path, CancellationToken cancellationToken) =>
         ReadAsync(Call.Harmless(HttpMethod.Get, path), cancellationToken);
 

@@ -110,6 +110,8 @@ internal sealed record RowDocument
 [JsonSerializable(typeof(RowDocument))]
 [JsonSerializable(typeof(SiblingsDocument))]
 [JsonSerializable(typeof(Saga))]
+[JsonSerializable(typeof(SagaPage))]
+[JsonSerializable(typeof(SagaHistoryPage))]
 [JsonSerializable(typeof(DataTypeDocument))]
 [JsonSerializable(typeof(HashSet<string>))]
 internal sealed partial class WireJson : JsonSerializerContext;

@@ -28,6 +28,14 @@ public sealed record SagaQuery
 
     /// <summary>1 to <see cref="MaxLimit"/>. A page can have fewer and still not be the last.</summary>
     public int Limit { get; init; } = 100;
+
+    /// <summary>Reads statuses separated by commas. <c>stuck</c> means both stuck statuses, and null all.</summary>
+    public static IReadOnlyList<string> ParseStatuses(string? text) =>
+        [
+            .. (text?.Split(',') ?? []).SelectMany(status =>
+                status == "stuck" ? ["stuckForward", "stuckBackward"] : new[] { status }
+            ),
+        ];
 }
 
 /// <summary>
