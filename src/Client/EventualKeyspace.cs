@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
@@ -42,16 +43,16 @@ public sealed class EventualKeyspace<T>
         var context = answer.Header(Call.ContextHeader);
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
-        return answer.Require().Status == HttpStatusCode.MultipleChoices
-            ? new(
-                [
-                    .. answer
-                        .Read(WireJson.Default.SiblingsDocument)
-                        .Siblings.Select(row => _format.Read(row.ReadValue())),
-                ],
-                context
-            )
-            : new([_format.Read(new Blob(answer.Body, answer.MediaType))], context);
+        if (answer.Require().Status != HttpStatusCode.MultipleChoices)
+            return new([_format.Read(new Blob(answer.Body, answer.MediaType))], context)
+            {
+                ExpiresAt = answer.ExpiresAt,
+            };
+        var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
+        return new([.. rows.Select(row => _format.Read(row.ReadValue()))], context)
+        {
+            ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
+        };
     }
 
     /// <summary>Stores a value. It replaces the values that its context stands for, and nothing else.</summary>
@@ -68,12 +69,7 @@ public sealed class EventualKeyspace<T>
         string? context,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    )
-    {
-        var blob = _format.Write(value);
-        var call = Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType);
-        (await SendAsync("put", call.With(Call.ContextHeader, context), cancellationToken)).Require();
-    }
+    ) => (await SendAsync("put", Put(key, value, context, ttl), cancellationToken)).Require();
 
     /// <summary>Deletes the values that a context stands for.</summary>
     /// <param name="key">The key.</param>
@@ -90,7 +86,7 @@ public sealed class EventualKeyspace<T>
 
     /// <summary>
     /// Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update
-    /// gets both values.
+    /// gets both values. The new value keeps the expiry; of several values, the latest.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="merge">Makes the new value of those that are there: none, one or several.</param>
@@ -105,8 +101,25 @@ public sealed class EventualKeyspace<T>
         ArgumentNullException.ThrowIfNull(merge);
         var found = await GetAsync(key, cancellationToken);
         var value = merge(found.Values);
-        await PutAsync(key, value, found.Context, cancellationToken: cancellationToken);
+
+        // Nodes of earlier versions ignore the header, and take the time that is left by this program's clock.
+        var call = Put(key, value, found.Context, found.ExpiresAt is { } end ? TimeUntil(end) : null)
+            .With(Call.ExpiresAtHeader, found.ExpiresAt?.ToString("O", CultureInfo.InvariantCulture));
+        (await SendAsync("put", call, cancellationToken)).Require();
         return value;
+    }
+
+    /// <summary>The time from now to an expiry, within the bounds of a <c>ttl</c>.</summary>
+    private static TimeSpan TimeUntil(DateTimeOffset end) =>
+        TimeSpan.FromTicks(
+            Math.Clamp((end - DateTimeOffset.UtcNow).Ticks, TimeSpan.TicksPerSecond, 3650 * TimeSpan.TicksPerDay)
+        );
+
+    private Call Put(Key key, T value, string? context, TimeSpan? ttl)
+    {
+        var blob = _format.Write(value);
+        return Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType)
+            .With(Call.ContextHeader, context);
     }
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Runtime.CompilerServices;
 using GrainDb.Client.Http;
@@ -85,7 +84,7 @@ public sealed class Keyspace<T>
     /// <param name="value">The value.</param>
     /// <param name="ttl">
     /// The key disappears this long after the write: 1 s to 3 650 days. Null for never, also if the old value had an
-    /// expiry.
+    /// expiry. <see cref="Ttl.Keep"/> keeps that expiry.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version.</returns>
@@ -113,7 +112,9 @@ public sealed class Keyspace<T>
     /// <param name="key">The key.</param>
     /// <param name="value">The new value.</param>
     /// <param name="version">The version that the key must have.</param>
-    /// <param name="ttl">The key disappears this long after the write; null for never.</param>
+    /// <param name="ttl">
+    /// The key disappears this long after the write. Null for never, and <see cref="Ttl.Keep"/> to keep its expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The new version; null if the key has another version or does not exist.</returns>
     public Task<string?> TryUpdateAsync(
@@ -251,10 +252,7 @@ public sealed class Keyspace<T>
         answer.Require();
         if (answer.Status != HttpStatusCode.OK)
             throw new InvalidOperationException($"{Name} is an eventual keyspace, and the key has several values.");
-        var expiresAt = answer.Header("GrainDb-Expires-At") is { } time
-            ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture)
-            : (DateTimeOffset?)null;
-        return new(key, Format.Read(new Blob(answer.Body, answer.MediaType)), answer.Version, expiresAt);
+        return new(key, Format.Read(new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt);
     }
 
     private async Task<string?> PutAsync(

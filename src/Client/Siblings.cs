@@ -8,4 +8,8 @@ namespace GrainDb.Client;
 /// <param name="Context">
 /// Stands for these values in the next write of the key, which then replaces them. Null if the key was never written.
 /// </param>
-public sealed record Siblings<T>(IReadOnlyList<T> Values, string? Context);
+public sealed record Siblings<T>(IReadOnlyList<T> Values, string? Context)
+{
+    /// <summary>When the last of the values disappears; null if one of them never does, or there are none.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+}

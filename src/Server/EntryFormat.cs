@@ -9,16 +9,18 @@ namespace GrainDb.Server;
 internal sealed class EntryFormat<T>(string mediaType, Func<T, byte[]> encode, Func<ReadOnlyMemory<byte>, T> decode)
 {
     public KeyWrite Put(string key, T value, TimeSpan? ttl) =>
-        ttl < KeyLimits.MinTimeToLive || ttl > KeyLimits.MaxTimeToLive
+        ttl == Ttl.Keep ? Put(key, value, ttl: null) with { KeepsExpiry = true }
+        : ttl < KeyLimits.MinTimeToLive || ttl > KeyLimits.MaxTimeToLive
             ? throw new ArgumentOutOfRangeException(
                 nameof(ttl),
                 ttl,
                 $"it must be from {KeyLimits.MinTimeToLive.TotalSeconds} s to {KeyLimits.MaxTimeToLive.TotalDays} days"
             )
-            : new(KeyText.Encode(key), WriteKind.Put, encode(value), mediaType, WriteCondition.None, ttl);
+        : new(KeyText.Encode(key), WriteKind.Put, encode(value), mediaType, WriteCondition.None, ttl);
 
     public LocalEntry<T>? Read(string key, ReadResult result) =>
-        result.Found ? new(key, decode(result.Value), result.Version) : null;
+        result.Found ? new(key, decode(result.Value), result.Version, result.ExpiresAt.GetValueOrDefault()) : null;
 
-    public LocalEntry<T> Read(ScanItem row) => new(KeyText.Decode(row.Key), decode(row.Value), row.Version);
+    public LocalEntry<T> Read(ScanItem row) =>
+        new(KeyText.Decode(row.Key), decode(row.Value), row.Version, row.ExpiresAt);
 }

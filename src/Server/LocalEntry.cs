@@ -6,7 +6,11 @@ namespace GrainDb.Server;
 /// <typeparam name="T">Type of the value.</typeparam>
 public sealed class LocalEntry<T>
 {
-    internal LocalEntry(string key, T value, Timestamp version) => (Key, Value, Version) = (key, value, version);
+    internal LocalEntry(string key, T value, Timestamp version, Timestamp expiresAt)
+    {
+        (Key, Value, Version) = (key, value, version);
+        ExpiresAt = expiresAt.IsZero ? null : expiresAt.ToTime();
+    }
 
     /// <summary>The key.</summary>
     public string Key { get; }
@@ -19,4 +23,10 @@ public sealed class LocalEntry<T>
     /// wrote itself.
     /// </summary>
     public Timestamp Version { get; }
+
+    /// <summary>
+    /// When the key disappears. Null for never, and for a <c>ttl</c> that the reading transaction gave itself, which
+    /// counts from the commit.
+    /// </summary>
+    public DateTimeOffset? ExpiresAt { get; }
 }

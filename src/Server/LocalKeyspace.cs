@@ -31,7 +31,7 @@ public sealed class LocalKeyspace<T>
 
     /// <summary>
     /// Stores a value, and returns its version. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after
-    /// that time.
+    /// that time. <see cref="Ttl.Keep"/> keeps its expiry. Without either it never expires.
     /// </summary>
     public async Task<Timestamp> PutAsync(
         string key,

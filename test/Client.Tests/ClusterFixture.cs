@@ -51,6 +51,23 @@ public sealed class ClusterFixture : IAsyncLifetime
             await Cluster.DisposeAsync();
     }
 
+    /// <summary>Another strong keyspace. A transaction with it and the default one has two ranges.</summary>
+    public async Task<Keyspace<Blob>> SecondKeyspaceAsync()
+    {
+        await Client.CreateKeyspaceAsync("second");
+        return Client.Keyspace("second");
+    }
+
+    /// <summary>Posts JSON to a route that the client has no method for, and returns the answer.</summary>
+    public async Task<string> PostAsync(string path, string json)
+    {
+        using var body = new StringContent(json, Encoding.UTF8, "application/json");
+        using var response = await Cluster.Nodes[0].Http.PostAsync(new Uri(path, UriKind.Relative), body);
+        var answer = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, answer);
+        return answer;
+    }
+
     /// <summary>Creates what the client has no methods for.</summary>
     private async Task CreateAsync(string path, string json)
     {

@@ -49,6 +49,20 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task Puts_keep_the_expiry_and_reads_show_it()
+    {
+        var first = await _numbers.PutAsync("kept", 1, TimeSpan.FromHours(1), Token);
+        DateTimeOffset? expiry = first.ToTime().AddHours(1);
+
+        Assert.NotNull(await _numbers.TryUpdateAsync("kept", 2, first, Ttl.Keep, Token));
+        await silo.Db.TransactAsync(txn => txn.PutAsync(_numbers, "kept", 3, Ttl.Keep), cancellationToken: Token);
+
+        var entry = await _numbers.GetAsync("kept", Token);
+        Assert.Equal((3, expiry), (entry!.Value, entry.ExpiresAt));
+        Assert.Equal(expiry, (await _numbers.ScanAsync("kept", Token).SingleAsync(Token)).ExpiresAt);
+    }
+
+    [Fact]
     public async Task A_transaction_that_throws_writes_nothing()
     {
         await _numbers.PutAsync("thrown", 1, cancellationToken: Token);

@@ -37,7 +37,7 @@ internal sealed class RequestHash
             .Add(write.ContentType)
             .Add((ulong)write.Condition.Kind)
             .Add(write.Condition.Version.Value)
-            .Add((ulong)(write.TimeToLive?.Ticks ?? 0));
+            .Add(write.KeepsExpiry ? ulong.MaxValue : (ulong)(write.TimeToLive?.Ticks ?? 0));
         return Stamp(key, hash);
     }
 
@@ -57,7 +57,7 @@ internal sealed class RequestHash
             .Add(write.Value.Span)
             .Add(write.ContentType)
             .Add(write.Context.Span)
-            .Add((ulong)(write.TimeToLive?.Ticks ?? 0));
+            .Add(write.ExpiresAt.IsZero ? (ulong)(write.TimeToLive?.Ticks ?? 0) : write.ExpiresAt.Value);
         if (write.Operation is { } operation)
         {
             hash.Add((ulong)operation.Action).Add(unchecked((ulong)operation.By)).Add((ulong)operation.Fields.Count);

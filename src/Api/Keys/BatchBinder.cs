@@ -102,7 +102,7 @@ internal sealed class BatchBinder(
             options.MaxValueBytes
         );
         var condition = EntityTags.ParseWriteCondition(put.IfMatch, put.IfNoneMatch, quoted: false);
-        var write = new KeyWrite(key, WriteKind.Put, value, contentType, condition, TimeToLive.Parse(put.Ttl));
+        var write = TimeToLive.Parse(put.Ttl).Put(key, value, contentType, condition);
         return new BatchStep(keyspace, key, write, Timestamp.Zero, Failure: null);
     }
 
@@ -136,7 +136,7 @@ internal sealed class BatchBinder(
                 Value = value,
                 ContentType = contentType,
                 Context = ContextText.Parse(put.Context, "context", key, states),
-                TimeToLive = TimeToLive.Parse(put.Ttl),
+                TimeToLive = TimeToLive.ParseEventual(put.Ttl),
             },
             name,
             key

@@ -11,7 +11,9 @@ namespace GrainDb.Api.Keys;
 /// <summary>Mapping and documentation that the routes of keys inside and outside transactions share.</summary>
 internal static class KeyRouteDocs
 {
-    public const string TimeToLiveText = "Time to live, 1s to 3650d. The key expires this long after its commit.";
+    public const string TimeToLiveText =
+        "Time to live, 1s to 3650d: the key expires this long after its commit. In a strong keyspace also keep: "
+        + "it expires when the value that it replaces does. Absent for never.";
     public const string ExpiresAtText = "When the key expires, RFC 3339; absent for never.";
     public const string ContentTypeText = "Stored and returned with the value; at most 255 bytes.";
 

@@ -57,6 +57,10 @@ internal static class KeyRoutes
             )
             .WithQuery(KeyRequest.ExplainParameter, "Return the reply of each replica.", JsonSchemaType.Boolean)
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
+            .WithHeader(
+                KeyHeaders.ExpiresAt,
+                "On eventual keyspaces: when the value expires, RFC 3339, as a read gave it. Overrides ttl."
+            )
             .WithWriteParameters()
             .WithHeader("Content-Type", KeyRouteDocs.ContentTypeText)
             .WithRawBody("The value, any bytes.")

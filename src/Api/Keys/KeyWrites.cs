@@ -15,10 +15,12 @@ internal static class KeyWrites
     {
         var key = request.RequireKey();
         var condition = EntityTags.ReadWriteCondition(context.Request.Headers);
+        if (context.Request.Headers.ContainsKey(KeyHeaders.ExpiresAt))
+            throw BadInput.Unsupported($"Only puts of eventual keys take {KeyHeaders.ExpiresAt}; use ttl=keep.");
         var timeToLive = TimeToLive.Parse(request.Query.Text(TimeToLiveParameter));
         var contentType = MediaType.Check(Headers.Single(context.Request.Headers.ContentType, "Content-Type"));
         var value = await BodyReader.ReadAsync(context, maxValueBytes, ErrorCode.ValueTooLarge);
-        return Sign(context, new KeyWrite(key, WriteKind.Put, value, contentType, condition, timeToLive));
+        return Sign(context, timeToLive.Put(key, value, contentType, condition));
     }
 
     public static KeyWrite ReadDelete(HttpContext context, KeyRequest request)

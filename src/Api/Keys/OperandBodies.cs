@@ -33,6 +33,6 @@ public abstract record PutOperand : KeyOperand
     )]
     public string? ContentType { get; init; }
 
-    [Description("Time to live, like 60s, 15m, 1h or 7d.")]
+    [Description("Time to live, like 60s, 15m, 1h or 7d; or keep, for the expiry that a strong key has.")]
     public string? Ttl { get; init; }
 }

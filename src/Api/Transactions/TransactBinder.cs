@@ -230,7 +230,14 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         );
         return new TransactWrite(
             counters,
-            new KeyWrite(counter, WriteKind.Put, default, "", WriteCondition.None, TimeToLive.Parse(increment.Ttl)),
+            new KeyWrite(
+                counter,
+                WriteKind.Put,
+                default,
+                "",
+                WriteCondition.None,
+                TimeToLive.Parse(increment.Ttl).Duration
+            ),
             increment.By ?? 1
         );
     }
@@ -250,7 +257,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         );
         return new TransactWrite(
             keyspace,
-            new KeyWrite(key, WriteKind.Put, value, contentType, WriteCondition.None, TimeToLive.Parse(put.Ttl)),
+            TimeToLive.Parse(put.Ttl).Put(key, value, contentType, WriteCondition.None),
             Increment: null
         );
     }

@@ -13,14 +13,17 @@ internal static class EventualWrites
         Blob value,
         TimeSpan? ttl,
         CancellationToken cancellationToken
-    ) =>
-        await keyspace.PutAsync(
-            key,
-            value,
-            (await keyspace.GetAsync(key, cancellationToken)).Context,
-            ttl,
-            cancellationToken
-        );
+    )
+    {
+        if (ttl == Ttl.Keep)
+        {
+            await keyspace.UpdateAsync(key, _ => value, cancellationToken);
+            return;
+        }
+
+        var context = (await keyspace.GetAsync(key, cancellationToken)).Context;
+        await keyspace.PutAsync(key, value, context, ttl, cancellationToken);
+    }
 
     public static async Task RemoveAsync(
         this EventualKeyspace<Blob> keyspace,

@@ -19,9 +19,9 @@ internal sealed class PutVerb : KeyspaceVerb
         "TYPE",
         "The media type. Default: JSON for an object or array, else text or binary."
     );
-    private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration(
+    private readonly Option<TimeSpan?> _ttl = OptionTypes.TimeToLive(
         "--ttl",
-        "The key disappears after this time, like 15m or 7d."
+        "The key disappears after this time, like 15m or 7d. keep: its expiry stays."
     );
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<bool> _ifAbsent = OptionTypes.Flag("--if-absent", "Only if the key does not exist.");

@@ -61,6 +61,21 @@ internal static class OptionTypes
                 ),
         };
 
+    /// <summary>A duration, or <c>keep</c> for <see cref="Client.Ttl.Keep"/>.</summary>
+    public static Option<TimeSpan?> TimeToLive(string name, string description) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = "DURATION",
+            CustomParser = result =>
+                (result.Tokens[0].Value == "keep" ? Client.Ttl.Keep : ParseDuration(result.Tokens[0].Value))
+                ?? Refuse<TimeSpan>(
+                    result,
+                    name,
+                    "a whole number above 0 with its unit, like 500ms, 30s, 15m, 1h or 7d, or keep"
+                ),
+        };
+
     private static TimeSpan? ParseDuration(string text)
     {
         var digits = text.AsSpan().IndexOfAnyExceptInRange('0', '9');

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
@@ -35,6 +36,10 @@ internal sealed class Answer
     /// The version, from the ETag; empty if the answer has none. A proxy that compresses may have made the ETag weak.
     /// </summary>
     public string Version => Header("ETag").AsSpan().TrimStart("W/").Trim('"').ToString();
+
+    /// <summary>When the value expires; null for never.</summary>
+    public DateTimeOffset? ExpiresAt =>
+        Header(Call.ExpiresAtHeader) is { } time ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) : null;
 
     public string? Header(string name) => _headers is null ? null : Find(_headers, name);
 

@@ -8,6 +8,7 @@ namespace GrainDb.Client.Http;
 /// </summary>
 internal sealed class Call
 {
+    public const string ExpiresAtHeader = "GrainDb-Expires-At";
     public const string ContextHeader = "GrainDb-Context";
 
     /// <summary>A drawn key is guaranteed for so long after the client has stopped repeating its request.</summary>
@@ -115,7 +116,7 @@ internal sealed class Call
         parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
 
     public static string WithTimeToLive(string path, TimeSpan? ttl) =>
-        WithQuery(path, ttl is { } time ? $"ttl={Durations.Format(time)}" : "");
+        WithQuery(path, ttl is { } time ? $"ttl={Ttl.Format(time)}" : "");
 
     public Call Named(string operation, string? keyspace = null)
     {

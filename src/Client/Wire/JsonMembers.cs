@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Wire;
 
@@ -38,7 +37,7 @@ internal static class JsonMembers
     public static void WriteTimeToLive(this Utf8JsonWriter json, TimeSpan? ttl)
     {
         if (ttl is { } time)
-            json.WriteString("ttl"u8, Durations.Format(time));
+            json.WriteString("ttl"u8, Ttl.Format(time));
     }
 
     public static void WriteIsolation(this Utf8JsonWriter json, Isolation isolation)

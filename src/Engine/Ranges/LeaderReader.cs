@@ -331,10 +331,13 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>Whether a record at or below a snapshot is still being committed.</summary>
     private bool IsPending(Timestamp asOf) => !asOf.IsZero && proposals.OldestRecord is { } pending && pending <= asOf;
 
-    private ReadResult Get(RangeRead request, Timestamp at) =>
-        request.Reader is { } reader
+    private ReadResult Get(RangeRead request, Timestamp at)
+    {
+        var result = request.Reader is { } reader
             ? GetFor(reader, request.Key, at)
             : SnapshotReading.Get(_replica.Store, request.Key, at, _servedBy);
+        return request.OmitsValue ? result with { Value = default } : result;
+    }
 
     private ReadResult GetFor(TransactionReader reader, ReadOnlyMemory<byte> key, Timestamp at)
     {

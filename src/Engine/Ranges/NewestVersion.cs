@@ -14,6 +14,9 @@ namespace GrainDb.Engine.Ranges;
 /// </param>
 internal readonly record struct NewestVersion(Timestamp Version, bool Exists, bool IsProposed)
 {
+    /// <summary>When the version expires; zero for never.</summary>
+    public Timestamp ExpiresAt { get; init; }
+
     public bool Meets(WriteCondition condition) => WriteRules.Holds(condition, Exists, Version);
 
     /// <summary>Creates the failure for a write whose condition is false.</summary>

@@ -48,6 +48,10 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             }
 
             nothingToDelete &= writes[i].Kind == WriteKind.Delete && !newest.Exists;
+
+            // Into a copy, because a later attempt with the same request may find another version.
+            if (writes[i].KeepsExpiry && newest.Exists)
+                writes = [.. writes[..i], writes[i].Expiring(newest.ExpiresAt, commit), .. writes[(i + 1)..]];
         }
 
         var done = new LoggedWrite(request.Id, commit, first.Exists, request.IsRepetition, IsMismatch: false);

@@ -189,9 +189,15 @@ internal sealed class ProposalQueue(Leadership leadership)
     public NewestVersion FindNewest(ReadOnlyMemory<byte> key, Timestamp at)
     {
         if (Overlay.TryGet(key, out var proposed))
-            return new(proposed.Timestamp, IsLive(proposed.IsTombstone, proposed.ExpiresAt, at), IsProposed: true);
+            return new(proposed.Timestamp, IsLive(proposed.IsTombstone, proposed.ExpiresAt, at), IsProposed: true)
+            {
+                ExpiresAt = proposed.ExpiresAt,
+            };
         return _replica.Store.TryGetNewest(key.Span, out MvccVersion stored)
             ? new(stored.Timestamp, IsLive(stored.IsTombstone, stored.ExpiresAt, at), IsProposed: false)
+            {
+                ExpiresAt = stored.ExpiresAt,
+            }
             : default;
     }
 

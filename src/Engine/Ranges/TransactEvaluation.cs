@@ -99,7 +99,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             };
     }
 
-    /// <summary>Returns the writes, with the new values for increments.</summary>
+    /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="state">The state that the transaction finds.</param>
     /// <param name="writes">The writes in the order of the request.</param>
@@ -119,7 +119,10 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         for (var i = 0; i < writes.Length; i++)
         {
             var (write, by) = (transaction.Writes[i].Write, transaction.Writes[i].Increment);
-            writes[i] = write;
+            writes[i] =
+                write.KeepsExpiry && state.Find(write.Key) is { } replaced
+                    ? write.Expiring(replaced.ExpiresAt, state.At)
+                    : write;
             if (by is null)
                 continue;
             if (Increment.Make(write, by.Value, state.Find(write.Key), state.At) is not var (put, sum))

@@ -122,14 +122,16 @@ public sealed class OneRequestTransaction
         var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options);
         var keys = new SharedReads(transaction, budget, cancellationToken);
         var checks = Task.WhenAll(
-            _request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, mustHold: true))
+            _request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, ReadPurpose.Check))
         ); // first, because later reads of the same key share its result
         var reads = Task.WhenAll(
             _request.Reads.Select(read => FindAsync(transaction, keys, read, budget, cancellationToken))
         );
         var bases = Task.WhenAll(
             _request.Writes.Select(write =>
-                write.Increment is null ? NoRead : ReadBaseAsync(keys, write, budget, cancellationToken)
+                write.Increment is null && !write.Write.KeepsExpiry
+                    ? NoRead
+                    : ReadBaseAsync(keys, write, budget, cancellationToken)
             )
         );
         await Task.WhenAll(checks, reads, bases);
@@ -248,6 +250,13 @@ public sealed class OneRequestTransaction
         increments = new long?[made.Length];
         for (var i = 0; i < bases.Length; i++)
         {
+            if (made[i].KeepsExpiry)
+                made[i] = bases[i].Found
+                    ? made[i].Expiring(bases[i].ExpiresAt.GetValueOrDefault(), bases[i].ReadTimestamp)
+                    : made[i] with
+                    {
+                        KeepsExpiry = false,
+                    };
             if (_request.Writes[i].Increment is not { } by)
                 continue;
             if (
@@ -270,7 +279,7 @@ public sealed class OneRequestTransaction
         return null;
     }
 
-    /// <summary>Reads the present value for an increment, with the expiry, which the increment keeps.</summary>
+    /// <summary>Reads the version that a write replaces, with its expiry. Only an increment needs the value.</summary>
     private async Task<ReadResult> ReadBaseAsync(
         SharedReads keys,
         TransactWrite write,
@@ -278,7 +287,8 @@ public sealed class OneRequestTransaction
         CancellationToken cancellationToken
     )
     {
-        var read = await keys.ReadAsync(write.Keyspace, write.Write.Key, mustHold: false);
+        var purpose = write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value;
+        var read = await keys.ReadAsync(write.Keyspace, write.Write.Key, purpose);
         if (!read.Found || read.ExpiresAt is not null)
             return read;
         var (routes, missing) = await _context.FindKeyspaceAsync(write.Keyspace, budget.Left, cancellationToken);
@@ -299,10 +309,7 @@ public sealed class OneRequestTransaction
         }
 
         return ReadResult.Failed(
-            Failure.NotApplied(
-                ErrorCode.TransactionConflict,
-                "the version to increment has been removed; try again"
-            ) with
+            Failure.NotApplied(ErrorCode.TransactionConflict, "the version to replace has been removed; try again") with
             {
                 Conflict = ConflictReason.Snapshot,
             }
@@ -319,7 +326,7 @@ public sealed class OneRequestTransaction
     {
         if (!read.IsScan)
         {
-            var result = await keys.ReadAsync(read.Keyspace, read.Start, mustHold: false);
+            var result = await keys.ReadAsync(read.Keyspace, read.Start, ReadPurpose.Value);
             return result.Failure is { } failure
                 ? (null, failure)
                 : (
@@ -423,14 +430,14 @@ public sealed class OneRequestTransaction
 
         /// <param name="keyspace">Name of the keyspace.</param>
         /// <param name="key">The user's key.</param>
-        /// <param name="mustHold">Whether the commit must validate the key. Such reads must come first.</param>
-        public Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, bool mustHold)
+        /// <param name="purpose">Why it is read. The read of a key that asks most must come first.</param>
+        public Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, ReadPurpose purpose)
         {
             if (!_asked.TryGetValue(keyspace, out var keys))
                 _asked[keyspace] = keys = new(KeyComparer.Instance);
             if (!keys.TryGetValue(key, out var asked))
                 keys[key] = asked = transaction
-                    .ReadAsync(keyspace, key, mustHold, budget.Left, cancellationToken)
+                    .ReadAsync(keyspace, key, purpose, budget.Left, cancellationToken)
                     .AsTask();
             return asked;
         }

@@ -13,19 +13,21 @@ internal sealed class RangeReads
     /// <summary>Divides the reads of a keyspace by range. Intervals are divided at the ranges' borders.</summary>
     /// <param name="reads">The reads.</param>
     /// <param name="routes">The present ranges of the keyspace.</param>
-    /// <param name="all">
-    /// Whether to return all reads, or only those that the commit validates with any isolation.
-    /// </param>
-    public static Dictionary<RangeId, RangeReads> Split(ReadSet.KeyspaceReads reads, IKeyspaceRoutes routes, bool all)
+    /// <param name="least">Only reads with this purpose or a later one. Intervals are read for their values.</param>
+    public static Dictionary<RangeId, RangeReads> Split(
+        ReadSet.KeyspaceReads reads,
+        IKeyspaceRoutes routes,
+        ReadPurpose least
+    )
     {
         var parts = new Dictionary<RangeId, RangeReads>();
-        foreach (var (key, mustHold) in reads.Keys)
+        foreach (var (key, purpose) in reads.Keys)
         {
-            if (all || mustHold)
+            if (purpose >= least)
                 Of(routes.Find(key.Span).Id).Keys.Add(key);
         }
 
-        foreach (var interval in all ? reads.Intervals : [])
+        foreach (var interval in least <= ReadPurpose.Value ? reads.Intervals : [])
         {
             foreach (var range in routes.Ranges)
             {

@@ -11,12 +11,13 @@ internal sealed class ReadSet
 {
     private readonly Dictionary<string, KeyspaceReads> _keyspaces = [];
     private long _bytes;
+    private (int Keys, long Bytes) _written;
 
-    /// <summary>The number of keys and intervals.</summary>
+    /// <summary>The number of keys and intervals, without keys that were only read to be written.</summary>
     public int Count { get; private set; }
 
     /// <summary>Whether the transaction has read nothing.</summary>
-    public bool IsEmpty => Count == 0 && IsComplete;
+    public bool IsEmpty => Count == 0 && _written.Keys == 0 && IsComplete;
 
     /// <summary>
     /// Whether the set contains all reads. False after more than <see cref="TransactionLimits.MaxReads"/>.
@@ -28,14 +29,16 @@ internal sealed class ReadSet
 
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The routing key that was read.</param>
-    /// <param name="mustHold">Whether the commit validates the key with any isolation.</param>
-    public void Add(string keyspace, ReadOnlyMemory<byte> key, bool mustHold)
+    /// <param name="purpose">Why it was read.</param>
+    public void Add(string keyspace, ReadOnlyMemory<byte> key, ReadPurpose purpose)
     {
         var reads = Of(keyspace);
-        if (reads.Keys.TryGetValue(key, out var held))
-            reads.Keys[key] = held | mustHold;
-        else if (TryCount(key.Length))
-            reads.Keys.Add(key, mustHold);
+        var isKnown = reads.Keys.TryGetValue(key, out var earlier);
+        if (isKnown && earlier >= purpose)
+            return;
+        var isCounted = isKnown && earlier != ReadPurpose.Write;
+        if (isCounted || (purpose == ReadPurpose.Write && TryCountWritten(key.Length)) || TryCount(key.Length))
+            reads.Keys[key] = purpose;
     }
 
     /// <param name="keyspace">The keyspace.</param>
@@ -44,6 +47,15 @@ internal sealed class ReadSet
     {
         if (TryCount(interval.Start.Length + (interval.End?.Length ?? 0)))
             Of(keyspace).Intervals.Add(interval);
+    }
+
+    /// <summary>Keys that are read to be written have the room of the writes.</summary>
+    private bool TryCountWritten(int bytes)
+    {
+        if (_written.Keys == TransactionLimits.MaxWrites || _written.Bytes + bytes > TransactionLimits.MaxBytes)
+            return false;
+        _written = (_written.Keys + 1, _written.Bytes + bytes);
+        return true;
     }
 
     private bool TryCount(int bytes)
@@ -63,12 +75,10 @@ internal sealed class ReadSet
         return reads;
     }
 
-    /// <summary>
-    /// The reads of one keyspace. The value of a key says whether the commit validates it with any isolation.
-    /// </summary>
+    /// <summary>The reads of one keyspace.</summary>
     internal sealed class KeyspaceReads
     {
-        public Dictionary<ReadOnlyMemory<byte>, bool> Keys { get; } = new(KeyComparer.Instance);
+        public Dictionary<ReadOnlyMemory<byte>, ReadPurpose> Keys { get; } = new(KeyComparer.Instance);
 
         public List<RoutingInterval> Intervals { get; } = [];
     }

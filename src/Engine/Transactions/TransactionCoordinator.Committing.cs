@@ -223,7 +223,9 @@ public sealed partial class TransactionCoordinator
             var (routes, failure) = await FindAsync(keyspace, budget, CancellationToken.None);
             if (failure is not null)
                 return ([], failure);
-            foreach (var (range, read) in RangeReads.Split(part, routes!, all: _validates))
+            foreach (
+                var (range, read) in RangeReads.Split(part, routes!, _validates ? ReadPurpose.Value : ReadPurpose.Check)
+            )
                 Of(routes!, range).Reads = read;
         }
 

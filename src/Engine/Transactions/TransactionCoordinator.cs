@@ -138,7 +138,7 @@ public sealed partial class TransactionCoordinator
         ReadOnlyMemory<byte> key,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => ReadAsync(keyspace, key, mustHold: false, timeout, cancellationToken);
+    ) => ReadAsync(keyspace, key, ReadPurpose.Value, timeout, cancellationToken);
 
     /// <summary>
     /// Keeps a write until the commit. Its condition is evaluated now, in the snapshot with the transaction's own
@@ -178,6 +178,8 @@ public sealed partial class TransactionCoordinator
             return mismatch;
         }
 
+        if (write.KeepsExpiry)
+            return await WriteKeepingExpiryAsync(keyspace, routed, budget, cancellationToken);
         lock (_gate)
             return WhyNotActive() ?? _writes.Add(keyspace, routed);
     }
@@ -223,11 +225,11 @@ public sealed partial class TransactionCoordinator
         }
     }
 
-    /// <summary>Reads a key. The caller chooses whether the commit validates it with any isolation.</summary>
+    /// <summary>Reads a key. The purpose decides how the commit validates it.</summary>
     internal async ValueTask<ReadResult> ReadAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
-        bool mustHold,
+        ReadPurpose purpose,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -245,7 +247,7 @@ public sealed partial class TransactionCoordinator
                 return OwnWrite(own);
         }
 
-        return After(await _reads.ReadAsync(keyspace, routed, mustHold, budget, cancellationToken));
+        return After(await _reads.ReadAsync(keyspace, routed, purpose, budget, cancellationToken));
     }
 
     private ReadResult OwnWrite(KeyWrite own) =>
@@ -256,8 +258,36 @@ public sealed partial class TransactionCoordinator
                 Found = true,
                 ContentType = own.ContentType,
                 Value = own.Value,
+                ExpiresAt = own.ExpiresAt,
                 ReadTimestamp = ReadTimestamp,
             };
+
+    /// <summary>
+    /// Keeps a put with the expiry of the value that it replaces: the transaction's own, or that of the snapshot. If
+    /// the key changes or expires before the commit, that is a conflict.
+    /// </summary>
+    private async ValueTask<Failure?> WriteKeepingExpiryAsync(
+        string keyspace,
+        KeyWrite write,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        write = write with { KeepsExpiry = false };
+        var read = After(await _reads.ReadAsync(keyspace, write.Key, ReadPurpose.Write, budget, cancellationToken));
+        if (read.Failure is not null)
+            return read.Failure;
+        lock (_gate)
+        {
+            var kept = _writes.Find(keyspace, write.Key) switch
+            {
+                { Kind: WriteKind.Put } own => write with { TimeToLive = own.TimeToLive, ExpiresAt = own.ExpiresAt },
+                null when read.Found => write.Expiring(read.ExpiresAt.GetValueOrDefault(), read.ReadTimestamp),
+                _ => write,
+            };
+            return WhyNotActive() ?? _writes.Add(keyspace, kept);
+        }
+    }
 
     /// <summary>
     /// Evaluates a condition in the snapshot with the transaction's own writes. An own write has no version, so a
@@ -277,7 +307,7 @@ public sealed partial class TransactionCoordinator
                 read = OwnWrite(own);
         }
 
-        read ??= After(await _reads.ReadAsync(keyspace, write.Key, mustHold: false, budget, cancellationToken));
+        read ??= After(await _reads.ReadAsync(keyspace, write.Key, ReadPurpose.Value, budget, cancellationToken));
         if (read.Failure is not null)
             return read.Failure;
         return WriteRules.Holds(write.Condition, read.Found, read.Version)

@@ -84,7 +84,7 @@ internal sealed class TransactionReads
     public ValueTask<ReadResult> ReadAsync(
         string keyspace,
         ReadOnlyMemory<byte> key,
-        bool mustHold,
+        ReadPurpose purpose,
         TimeBudget budget,
         CancellationToken cancellationToken
     ) =>
@@ -92,12 +92,16 @@ internal sealed class TransactionReads
             (at, reader) =>
                 _context.Ranges.ReadAsync(
                     keyspace,
-                    new RangeRead(key, at, Generation: 0) { Reader = reader },
+                    new RangeRead(key, at, Generation: 0)
+                    {
+                        Reader = reader,
+                        OmitsValue = purpose == ReadPurpose.Write,
+                    },
                     budget.Left,
                     cancellationToken
                 ),
             result => new Answer(result.Failure, result.UncertainAt, result.Clock, result.ServedBy),
-            _ => _set.Add(keyspace, key, mustHold),
+            _ => _set.Add(keyspace, key, purpose),
             budget,
             cancellationToken
         );
@@ -296,7 +300,7 @@ internal sealed class TransactionReads
             var (routes, missing) = await _context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken);
             if (routes is null)
                 return missing;
-            foreach (var (range, part) in RangeReads.Split(reads, routes, all: true))
+            foreach (var (range, part) in RangeReads.Split(reads, routes, ReadPurpose.Write))
                 asked.Add(
                     AskAsync(
                         routes,

@@ -170,6 +170,12 @@ internal sealed record NodeRow(
     /// </summary>
     public const int KnowsMemoryFull = 8;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node keeps the expiry of a key for a put, reports expiries in
+    /// change feeds, and reads stored answers with expiries. None of this is done before all nodes can.
+    /// </summary>
+    public const int KnowsExpiries = 8;
+
     /// <summary>The newest there is.</summary>
     public const int CurrentRecordFormat = KnowsMemoryFull;
 

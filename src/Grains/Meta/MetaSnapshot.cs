@@ -86,6 +86,7 @@ internal sealed class MetaSnapshot
         RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
         AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
         LogsStampTerms = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsStampTerms);
+        KnowsExpiries = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsExpiries);
         SignsTransactions = !catalog.IsFresh && AllNodesKnow(NodeRow.SignsTransactions);
     }
 
@@ -129,6 +130,9 @@ internal sealed class MetaSnapshot
     public IReadOnlyList<KeyspaceRow> KeyspaceRows { get; }
 
     public IReadOnlyList<NodeRow> Nodes { get; }
+
+    /// <summary>Whether all nodes have <see cref="NodeRow.KnowsExpiries"/>.</summary>
+    public bool KnowsExpiries { get; }
 
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }

@@ -37,7 +37,7 @@ internal sealed class KeyValueStore(
     )
     {
         var fence = new WriteFence(meta);
-        if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
+        if ((KeyLimits.Check(write.Key) ?? fence.Refusal ?? KeptExpiry.Check(write, meta.Current)) is { } refused)
             return WriteResult.Failed(refused);
         var budget = new TimeBudget(time, timeout);
         var view = meta.Current;

@@ -31,6 +31,12 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         var (fence, writes) = (new WriteFence(meta), request.Writes.Count > 0);
         if (writes && fence.Refusal is { } fenced)
             return TransactResult.Failed(fenced);
+        foreach (var write in request.Writes)
+        {
+            if (KeptExpiry.Check(write.Write, meta.Current) is { } tooEarly)
+                return TransactResult.Failed(tooEarly);
+        }
+
         var budget = new TimeBudget(time, timeout);
 
         // A view that is older than a keyspace would not see in how many ranges the transaction lies.

@@ -200,6 +200,8 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     )
     {
+        if (KeptExpiry.Check(write, meta.Current) is { } tooEarly)
+            return tooEarly;
         var budget = new TimeBudget(time, timeout);
         var failure = await CallAsync(
             transaction,

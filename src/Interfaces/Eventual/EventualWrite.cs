@@ -49,4 +49,11 @@ public sealed record EventualWrite
     /// <summary>The operation, for <see cref="EventualWriteKind.Operate"/>.</summary>
     [Id(6)]
     public CrdtOperation? Operation { get; init; }
+
+    /// <summary>
+    /// When the value expires; zero where <see cref="TimeToLive"/> decides. That then has the time that is left, for
+    /// nodes of earlier versions, which read only that.
+    /// </summary>
+    [Id(7)]
+    public Keys.Timestamp ExpiresAt { get; init; }
 }

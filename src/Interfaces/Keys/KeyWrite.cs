@@ -77,12 +77,21 @@ public sealed record KeyWrite(
     [Id(7)]
     public ulong Writer { get; init; }
 
+    /// <summary>
+    /// Whether a put expires exactly when the value that it replaces does. If the key does not exist,
+    /// <see cref="TimeToLive"/> decides. Refused with <see cref="Errors.ErrorCode.Unavailable"/> while the cluster has
+    /// nodes of earlier versions, which would remove the expiry.
+    /// </summary>
+    [Id(8)]
+    public bool KeepsExpiry { get; init; }
+
     /// <summary>The same write with a fixed expiry, which does not depend on the commit timestamp.</summary>
     /// <param name="expiresAt">When it expires; zero for never.</param>
     /// <param name="now">A moment before the commit.</param>
     public KeyWrite Expiring(Timestamp expiresAt, Timestamp now) =>
         this with
         {
+            KeepsExpiry = false,
             ExpiresAt = expiresAt,
             TimeToLive = expiresAt.IsZero
                 ? null

@@ -57,6 +57,10 @@ public sealed record RangeRead(
     /// <summary>The transaction that reads; null outside a transaction.</summary>
     [Id(4)]
     public TransactionReader? Reader { get; init; }
+
+    /// <summary>Whether the answer may leave the value out.</summary>
+    [Id(5)]
+    public bool OmitsValue { get; init; }
 }
 
 /// <summary>A scan of one range.</summary>

@@ -42,6 +42,18 @@ public sealed class NodeFormatsTests
     }
 
     [Fact]
+    public void A_put_that_keeps_an_expiry_is_refused_beside_the_last_release()
+    {
+        var put = new KeyWrite("k"u8.ToArray(), WriteKind.Put, default, "", WriteCondition.None, TimeToLive: null);
+        var keeping = put with { KeepsExpiry = true };
+
+        Assert.Null(KeptExpiry.Check(keeping, InUse(Today)));
+        Assert.Null(KeptExpiry.Check(put, InUse(Today, Last)));
+        Assert.Equal(ErrorCode.Unavailable, KeptExpiry.Check(keeping, InUse(Today, Last))?.Code);
+        Assert.Equal(ErrorCode.Unavailable, KeptExpiry.Check(keeping, view: null)?.Code);
+    }
+
+    [Fact]
     public void Ranges_move_once_all_nodes_know_it_but_for_those_that_are_lost()
     {
         Assert.True(View(Today).MayMove);

@@ -107,12 +107,14 @@ export function watchDataType(keyspace, key) {
     });
 }
 
-/** A PUT without a ttl would remove the expiry, so this sends the time that is left. */
+/** A PUT would remove the expiry, unless it says how to keep it. Only the condition of a strong key has a version. */
 export function put(keyspace, key, { bytes, contentType, expiresAt }, condition) {
-    const ttl = expiresAt && `${Math.max(Math.ceil((Date.parse(expiresAt) - serverNow()) / 1000), 1)}s`;
-    return request('PUT', urlOf('kv', keyspace, key, { ttl }), {
+    const isStrong = 'If-Match' in condition;
+    const headers = { ...condition, 'Content-Type': contentType };
+    if (expiresAt && !isStrong) headers['GrainDb-Expires-At'] = expiresAt;
+    return request('PUT', urlOf('kv', keyspace, key, { ttl: expiresAt && isStrong ? 'keep' : undefined }), {
         body: bytes,
-        headers: { ...condition, 'Content-Type': contentType },
+        headers,
     });
 }
 

@@ -11,7 +11,12 @@ namespace GrainDb.Api.Keys.Eventual;
 /// Handles PUT, GET and DELETE of one key of an eventual keyspace. <see cref="KeysApi"/> calls it once it knows the
 /// keyspace's family.
 /// </summary>
-internal sealed class EventualKeysApi(IEventualStore store, IEventualStates states, ApiOptions options)
+internal sealed class EventualKeysApi(
+    IEventualStore store,
+    IEventualStates states,
+    ApiOptions options,
+    TimeProvider time
+)
 {
     /// <summary>Largest value: the smaller limit of the cluster and of eventual keyspaces.</summary>
     public int MaxValueBytes => Math.Min(options.MaxValueBytes, EventualLimits.MaxValueBytes);
@@ -21,7 +26,7 @@ internal sealed class EventualKeysApi(IEventualStore store, IEventualStates stat
         var request = EventualRequest.Of(context, address, keyspace, states, write: true);
         request.RequireValues();
         var explain = request.Explain;
-        var timeToLive = TimeToLive.Parse(request.Query.Text(KeyWrites.TimeToLiveParameter));
+        var expiry = EventualExpiry.Read(context.Request.Headers, request.Query, time);
         var contentType = MediaType.Check(Headers.Single(context.Request.Headers.ContentType, "Content-Type"));
         var value = await BodyReader.ReadAsync(context, MaxValueBytes, ErrorCode.ValueTooLarge);
         var write = new EventualWrite
@@ -31,7 +36,8 @@ internal sealed class EventualKeysApi(IEventualStore store, IEventualStates stat
             Value = value,
             ContentType = contentType,
             Context = request.Context,
-            TimeToLive = timeToLive,
+            TimeToLive = expiry.TimeToLive,
+            ExpiresAt = expiry.At,
         };
 
         var result = await WriteAsync(context, request, write);

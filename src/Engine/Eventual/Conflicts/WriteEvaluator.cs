@@ -93,7 +93,10 @@ internal static class WriteEvaluator
             policy == ConflictPolicy.LastWriterWins || (delete && write.Context.IsEmpty)
                 ? context.Seen.Join(current.Context)
                 : context.Seen;
-        var expires = write.TimeToLive is { } lifetime && !delete ? at.Timestamp.Add(lifetime) : Timestamp.Zero;
+        var expires =
+            delete ? Timestamp.Zero
+            : write is { ExpiresAt.IsZero: true, TimeToLive: { } lifetime } ? at.Timestamp.Add(lifetime)
+            : write.ExpiresAt;
         var sibling = new Sibling(at.Dot, at.Timestamp, delete, expires, delete ? default : StoredBytes(write));
         var set = current.Write(seen, sibling);
         List<Sibling> superseded = [.. current.Siblings.Where(present => !set.Siblings.Contains(present))];

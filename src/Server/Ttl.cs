@@ -1,0 +1,11 @@
+namespace GrainDb.Server;
+
+/// <summary>Special values for the <c>ttl</c> of a put.</summary>
+public static class Ttl
+{
+    /// <summary>
+    /// The new value of a strong key expires exactly when the old one does. It never expires if the old one does not,
+    /// or if the key does not exist. During an upgrade, the put fails as unavailable until all nodes know this.
+    /// </summary>
+    public static readonly TimeSpan Keep = TimeSpan.MinValue;
+}
