@@ -75,6 +75,7 @@ public static class GrainDbApi
         services.AddSingleton<CrdtApi>();
         services.AddSingleton<ConflictsApi>();
         services.AddSingleton<ScanApi>();
+        services.AddSingleton<IntervalsApi>();
         services.AddSingleton<HistoryApi>();
         services.AddSingleton<BatchApi>();
         services.AddSingleton<WatchApi>();
@@ -153,6 +154,9 @@ public static class GrainDbApi
                 services.GetRequiredService<HistoryApi>(),
                 services.GetRequiredService<BatchApi>()
             );
+        routes
+            .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+            .MapIntervals(services.GetRequiredService<Operations>(), services.GetRequiredService<IntervalsApi>());
         routes
             .Needing(Permission.ScopedReader, Permission.ScopedWriter)
             .MapCrdts(services.GetRequiredService<Operations>(), services.GetRequiredService<CrdtApi>());

@@ -81,6 +81,7 @@ public static class Verbs
             new PutVerb(),
             new DeleteVerb(),
             new ScanVerb(),
+            new CountVerb(),
             new ImportVerb(),
             new ExportVerb(),
             new WatchVerb(),
@@ -109,11 +110,13 @@ public static class Verbs
             new DrainVerb(),
             new Command(
                 "keyspace",
-                "Create keyspaces, and choose their regions.\nExample: graindb keyspace create orders"
+                "Create, list and delete keyspaces, and choose their regions.\nExample: graindb keyspace create orders"
             )
             {
                 new CreateKeyspaceVerb(),
+                new ListKeyspacesVerb(),
                 new MoveKeyspaceVerb(),
+                new DeleteKeyspaceVerb(),
             },
             new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list")
             {

@@ -39,7 +39,11 @@ public sealed class EventualKeyspace<T>
     /// <returns>Its values, none if it does not exist, and the context for the next write.</returns>
     public async Task<Siblings<T>> GetAsync(Key key, CancellationToken cancellationToken = default)
     {
-        var answer = await SendAsync("get", Call.Harmless(HttpMethod.Get, PathOf(key)), cancellationToken);
+        var answer = await SendAsync(
+            "get",
+            Call.Harmless(HttpMethod.Get, PathOf(key)).Exact(_format.IsExact),
+            cancellationToken
+        );
         var context = answer.Header(Call.ContextHeader);
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
@@ -121,6 +125,11 @@ public sealed class EventualKeyspace<T>
         return Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType)
             .With(Call.ContextHeader, context);
     }
+
+    internal TimeProvider Time => _transport.Time;
+
+    /// <summary>The same keyspace with another time limit for each call.</summary>
+    internal EventualKeyspace<T> Within(TimeSpan timeout) => new(_transport.Within(timeout), Name, _format, _level);
 
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
 

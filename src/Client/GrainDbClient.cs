@@ -61,6 +61,8 @@ public sealed class GrainDbClient : IDisposable
     /// <summary>Business processes over several services.</summary>
     public SagaClient Sagas { get; }
 
+    internal Transport Transport => _transport;
+
     /// <summary>A keyspace whose values are text or other bytes.</summary>
     /// <param name="name">Its name.</param>
     public Keyspace<Blob> Keyspace(string name) => new(_transport, name, Blobs);
@@ -209,17 +211,7 @@ public sealed class GrainDbClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var policy = kind switch
-        {
-            KeyspaceKind.Strong => null,
-            KeyspaceKind.Siblings => "siblings",
-            KeyspaceKind.LastWriterWins => "lww",
-            KeyspaceKind.Counters => "crdt:counter",
-            KeyspaceKind.Sets => "crdt:orset",
-            KeyspaceKind.Maps => "crdt:lwwmap",
-            KeyspaceKind.Registers => "crdt:register",
-            _ => throw new ArgumentOutOfRangeException(nameof(kind)),
-        };
+        var policy = KeyspaceRequest.PolicyOf(kind);
         var body = KeyspaceRequest.Write(policy, regions);
         var call = Call.Write(
             HttpMethod.Put,
@@ -243,6 +235,33 @@ public sealed class GrainDbClient : IDisposable
         }
 
         answer.Require();
+    }
+
+    /// <summary>Lists the keyspaces that the client's API key can see, by name.</summary>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async Task<IReadOnlyList<KeyspaceInfo>> ListKeyspacesAsync(CancellationToken cancellationToken = default)
+    {
+        var call = Call.Harmless(HttpMethod.Get, "/v1/keyspaces").Named("list_keyspaces");
+        var list = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.KeyspaceList);
+        return list.Keyspaces.ConvertAll(each => new KeyspaceInfo(
+            each.Name,
+            KeyspaceRequest.KindOf(each.Conflict),
+            each.System
+        ));
+    }
+
+    /// <summary>Deletes a keyspace with all its keys and their history.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>keyspace_not_found</c> if there is none.
+    /// </exception>
+    public async Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var escaped = Uri.EscapeDataString(name);
+        var call = Call.Write(HttpMethod.Delete, $"/v1/keyspaces/{escaped}?confirm={escaped}");
+        (await _transport.SendAsync(call.Named("delete_keyspace", name), cancellationToken)).Require();
     }
 
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
@@ -311,7 +330,10 @@ public sealed class GrainDbClient : IDisposable
     }
 #pragma warning restore RS0026
 
-    /// <summary>Closes the connections.</summary>
+    /// <summary>
+    /// Closes the connections. Calls and watches that still wait end with <see cref="ObjectDisposedException"/>; a
+    /// write among them may take effect.
+    /// </summary>
     public void Dispose() => _transport.Dispose();
 
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -366,6 +388,7 @@ public sealed class GrainDbClient : IDisposable
             PooledConnectionLifetime = ConnectionLifetime,
             AllowAutoRedirect = false,
             UseCookies = false,
+            Proxy = new EnvironmentProxy(),
         };
         options.ConfigureHandler?.Invoke(handler);
         ServerTrust.Configure(handler, options.CaFile, $"{nameof(options.CaFile)} (CA= in a connection string)");

@@ -96,19 +96,21 @@ public sealed class GrainDbClientOptions
     internal static GrainDbClientOptions Check(GrainDbClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (
-            options.Timeout < TimeSpan.FromMilliseconds(1)
-            || options.Timeout > TimeSpan.FromSeconds(LongestTimeoutSeconds)
-        )
-            throw new ArgumentException(
-                $"{nameof(Timeout)} is {options.Timeout}; it must be from 1 ms to {LongestTimeoutSeconds} s.",
-                nameof(options)
-            );
+        CheckTimeout(options.Timeout, nameof(options));
         if (options.ApiKey.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new ArgumentException(
                 $"{nameof(ApiKey)} has a space, a line break or another character that is not printable ASCII.",
                 nameof(options)
             );
         return options;
+    }
+
+    internal static void CheckTimeout(TimeSpan timeout, string parameter)
+    {
+        if (timeout < TimeSpan.FromMilliseconds(1) || timeout > TimeSpan.FromSeconds(LongestTimeoutSeconds))
+            throw new ArgumentException(
+                $"{nameof(Timeout)} is {timeout}; it must be from 1 ms to {LongestTimeoutSeconds} s.",
+                parameter
+            );
     }
 }

@@ -23,18 +23,25 @@ public static class GrainDbClientServices
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
-        return services.AddSingleton(provider =>
-        {
-            var options = GrainDbClientOptions.Parse(
-                provider.GetRequiredService<IConfiguration>().GetConnectionString(connectionName)
-                    ?? throw new InvalidOperationException(
-                        $"There is no connection string '{connectionName}'; "
-                            + $"set ConnectionStrings:{connectionName} to the endpoints, like http://localhost:8080."
-                    )
-            );
-            configure?.Invoke(options);
-            return new GrainDbClient(options);
-        });
+        return services.AddSingleton(provider => Connect(provider, connectionName, configure));
+    }
+
+    /// <summary>
+    /// Adds a <see cref="GrainDbClient"/> under a key, so that a program can have several. Ask for it with
+    /// <c>[FromKeyedServices("orders")]</c>.
+    /// </summary>
+    /// <param name="services">The program's services.</param>
+    /// <param name="name">The key, which is also the name of the connection string.</param>
+    /// <param name="configure">Changes the options that the connection string gave.</param>
+    public static IServiceCollection AddKeyedGrainDbClient(
+        this IServiceCollection services,
+        string name,
+        Action<GrainDbClientOptions>? configure = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return services.AddKeyedSingleton(name, (provider, _) => Connect(provider, name, configure));
     }
 
     /// <summary>
@@ -55,10 +62,46 @@ public static class GrainDbClientServices
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(keyspace);
         ArgumentNullException.ThrowIfNull(prefix);
+        return services.AddGrainDbCache(options => (options.Keyspace, options.Prefix) = (keyspace, prefix));
+    }
+
+    /// <summary>Adds an <see cref="IDistributedCache"/> with its own time limit, or on a keyed client.</summary>
+    /// <param name="services">The program's services.</param>
+    /// <param name="configure">Changes the options. It runs at once.</param>
+    /// <exception cref="ArgumentException">An option is wrong.</exception>
+    public static IServiceCollection AddGrainDbCache(
+        this IServiceCollection services,
+        Action<GrainDbCacheOptions> configure
+    )
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new GrainDbCacheOptions();
+        configure(options);
+        ArgumentException.ThrowIfNullOrEmpty(options.Keyspace, nameof(configure));
+        GrainDbClientOptions.CheckTimeout(options.Timeout, nameof(configure));
         return services.AddSingleton<IDistributedCache>(provider => new DistributedCache(
-            provider.GetRequiredService<GrainDbClient>().EventualKeyspace(keyspace),
-            prefix,
+            provider.GetRequiredKeyedService<GrainDbClient>(options.ClientKey).EventualKeyspace(options.Keyspace),
+            options.Prefix,
+            options.Timeout,
             provider.GetService<TimeProvider>() ?? TimeProvider.System
         ));
+    }
+
+    private static GrainDbClient Connect(
+        IServiceProvider provider,
+        string name,
+        Action<GrainDbClientOptions>? configure
+    )
+    {
+        var options = GrainDbClientOptions.Parse(
+            provider.GetRequiredService<IConfiguration>().GetConnectionString(name)
+                ?? throw new InvalidOperationException(
+                    $"There is no connection string '{name}'; "
+                        + $"set ConnectionStrings:{name} to the endpoints, like http://localhost:8080."
+                )
+        );
+        configure?.Invoke(options);
+        return new GrainDbClient(options);
     }
 }

@@ -24,5 +24,11 @@ public sealed class GrainDbException : Exception
     /// <summary>What was wrong, for a person.</summary>
     public string Detail => Failure.Detail;
 
+    /// <summary>
+    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. <see cref="Outcome"/> is about the
+    /// batch after them. Zero after other methods.
+    /// </summary>
+    public long Stored { get; internal set; }
+
     internal Failure Failure { get; }
 }

@@ -33,6 +33,14 @@ public sealed class KeyRange
     /// <summary>The same keys in the opposite order.</summary>
     public KeyRange Reversed() => new(_query) { IsDescending = !IsDescending };
 
+    /// <summary>
+    /// Whether the program named all keys. An empty prefix does not count, since it can be a mistake.
+    /// </summary>
+    internal bool IsAll => _query.Length == 0;
+
+    /// <summary>The parameters of the bounds, without the order.</summary>
+    internal string Bounds => _query.TrimStart('&');
+
     /// <summary>The query of the first page.</summary>
     internal string ToQuery(int pageSize) => $"?limit={pageSize}{_query}{(IsDescending ? "&reverse=true" : "")}";
 }

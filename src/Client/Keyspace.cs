@@ -11,7 +11,7 @@ namespace GrainDb.Client;
 /// throw a <see cref="GrainDbException"/> when the database refuses the request, or nobody answers in time.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
-public sealed class Keyspace<T>
+public sealed partial class Keyspace<T> : IKeyspace<T>
 {
     private readonly Transport _transport;
     private readonly Session? _session;
@@ -79,6 +79,17 @@ public sealed class Keyspace<T>
         return GetAsync(key, $"asOf={Uri.EscapeDataString(timestamp)}", cancellationToken);
     }
 
+    /// <summary>Tells whether a key exists, without reading its value.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken = default)
+    {
+        // Not HEAD: its 404 has no body that tells a missing key from a missing keyspace.
+        var call = Read(key.PathBelow("/v1/kv", Name)).With("If-None-Match", "*").Named("exists", Name);
+        var answer = await _transport.SendAsync(call, cancellationToken);
+        return answer.Failure?.Code != Failure.KeyNotFound && answer.Require() is not null;
+    }
+
     /// <summary>Stores a value, whether or not the key exists.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
@@ -124,6 +135,59 @@ public sealed class Keyspace<T>
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
     ) => PutAsync(key, value, ttl, "If-Match", Quote(version), cancellationToken);
+
+    /// <summary>
+    /// Reads a key at its leader, and stores what a function makes of it, unless somebody has changed it meanwhile.
+    /// Then <b>the function runs again</b>, so it should do nothing else that lasts. The key keeps its expiry.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
+    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry that it stored.</returns>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>version_mismatch</c> if others changed the key until the time limit. After an unknown
+    /// outcome the function never runs again.
+    /// </exception>
+    /// <exception cref="ValueFormatException">The stored value is no <typeparamref name="T"/>.</exception>
+    public async Task<Entry<T>> UpdateAsync(
+        Key key,
+        Func<Entry<T>?, T> change,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        var began = _transport.Time.GetTimestamp();
+        for (var round = 0; ; round++)
+        {
+            var found = await At(ReadLevel.Linearizable).GetAsync(key, cancellationToken);
+            var value = change(found);
+            // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
+            var lifetime = found switch
+            {
+                null => ttl,
+                { ExpiresAt: null } => null,
+                _ => Ttl.Keep,
+            };
+            var call = Write(HttpMethod.Put, key, lifetime, Format.Write(value));
+            var answer = await _transport.SendAsync(
+                found is null ? call.With("If-None-Match", "*") : call.With("If-Match", Quote(found.Version)),
+                cancellationToken
+            );
+            if (
+                answer.Failure is not { Code: Failure.VersionMismatch, Outcome: Outcome.NotApplied } lost
+                || _transport.Time.GetElapsedTime(began) >= _transport.Timeout
+            )
+            {
+                var version = answer.Require().Version;
+                return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt);
+            }
+
+            ClientInstruments.CountRetry("update", Name, lost);
+            await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
+        }
+    }
 
     /// <summary>Deletes a key, whether or not it exists.</summary>
     /// <param name="key">The key.</param>
@@ -187,6 +251,7 @@ public sealed class Keyspace<T>
         do
         {
             var call = Call.Harmless(HttpMethod.Get, Call.WithQuery(path, cursor is null ? "" : $"cursor={cursor}"))
+                .Exact(Format.IsExact)
                 .Named("history", Name);
             var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.HistoryPage);
             foreach (var row in page.Versions)
@@ -224,6 +289,12 @@ public sealed class Keyspace<T>
         string? from = null,
         CancellationToken cancellationToken = default
     ) => ChangeFeed.ReadAsync(_transport, this, prefix, from, cancellationToken);
+
+    /// <summary>The first twelve hex digits of a version are the milliseconds of its commit.</summary>
+    private static DateTimeOffset? ExpiryOf(string version, TimeSpan? ttl) =>
+        ttl is { } time && time > TimeSpan.Zero
+            ? DateTimeOffset.FromUnixTimeMilliseconds(Convert.ToInt64(version[..12], 16) + Durations.Milliseconds(time))
+            : null;
 
     private static string Quote(string version)
     {

@@ -25,7 +25,7 @@ public sealed class Scan<T> : IAsyncEnumerable<Entry<T>>
     {
         _transport = transport;
         _format = format;
-        _path = path + (range ?? KeyRange.All).ToQuery(PageSize);
+        _path = path + (range ?? KeyRange.All).ToQuery(PageSize) + (format.IsExact ? "&exact=true" : "");
         _ask = ask;
     }
 

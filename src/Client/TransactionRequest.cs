@@ -15,6 +15,7 @@ public sealed class TransactionRequest
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
     private readonly List<Action<Utf8JsonWriter>> _writes = [];
     private Session? _firstSession;
+    private bool _readsExactly;
 
     /// <summary>
     /// Identifies the transaction: however often it is sent with the same key within the server's guarantee, ten
@@ -82,6 +83,7 @@ public sealed class TransactionRequest
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _firstSession ??= keyspace.Session;
+        _readsExactly |= keyspace.Format.IsExact;
         if (Reads.TryAdd((keyspace.Name, key), _reads.Count))
             _reads.Add(json => json.WriteOperand(keyspace.Name, key));
         return this;
@@ -96,7 +98,11 @@ public sealed class TransactionRequest
     public TransactionRequest Put<T>(Keyspace<T> keyspace, Key key, T value, TimeSpan? ttl = null)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        var blob = keyspace.Format.Write(value);
+        return PutBytes(keyspace, key, keyspace.Format.Write(value), ttl);
+    }
+
+    internal TransactionRequest PutBytes<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)
+    {
         return Write(keyspace, key, "put", json =>
         {
             json.WriteBase64String("value64"u8, blob.Bytes.Span);
@@ -141,7 +147,7 @@ public sealed class TransactionRequest
                 : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
         return new(
             this,
-            (await transport.SendAsync(call.Named("transact"), cancellationToken)).Read(
+            (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(
                 WireJson.Default.TransactDocument
             )
         );

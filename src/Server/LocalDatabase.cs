@@ -14,9 +14,6 @@ namespace GrainDb.Server;
 /// </summary>
 public sealed class LocalDatabase
 {
-    private const int FirstPauseMilliseconds = 10;
-    private const int LongestPauseMilliseconds = 1000;
-
     private static readonly EntryFormat<byte[]> Bytes = new(
         "application/octet-stream",
         value => [.. value],
@@ -85,6 +82,19 @@ public sealed class LocalDatabase
         }
     }
 
+    /// <summary>Lists all keyspaces by name, also those of the system.</summary>
+    public Task<IReadOnlyList<KeyspaceDescriptor>> ListKeyspacesAsync(CancellationToken cancellationToken = default) =>
+        _node.RunAsync(async () => await _node.Keyspaces.ListAsync(cancellationToken), cancellationToken);
+
+    /// <summary>Deletes a keyspace with all its keys and their history.</summary>
+    /// <exception cref="GrainDbException">There is no such keyspace, or the database did not answer.</exception>
+    public async Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        KeyspaceBinder.CheckName(name);
+        await _node.RunAsync(async () => await _node.Keyspaces.DeleteAsync(name, cancellationToken), cancellationToken);
+    }
+
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
     /// Runs reads and writes of any keys that take effect together. After a conflict <b>the whole delegate runs
@@ -106,7 +116,7 @@ public sealed class LocalDatabase
     {
         ArgumentNullException.ThrowIfNull(work);
         var began = Stopwatch.GetTimestamp();
-        for (var pause = FirstPauseMilliseconds; ; pause = Math.Min(2 * pause, LongestPauseMilliseconds))
+        for (var round = 0; ; round++)
         {
             try
             {
@@ -115,8 +125,7 @@ public sealed class LocalDatabase
             catch (GrainDbException exception)
                 when (MayRunAgain(exception.Failure) && Stopwatch.GetElapsedTime(began) < _node.Timeout)
             {
-                // Random, so that the same transactions do not meet again.
-                await Task.Delay(Random.Shared.Next(pause), cancellationToken);
+                await NodeAccess.PauseAsync(round, cancellationToken);
             }
         }
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -10,7 +11,7 @@ namespace GrainDb.Server;
 /// still take effect.
 /// </summary>
 /// <typeparam name="T">Type of the values.</typeparam>
-public sealed class LocalKeyspace<T>
+public sealed partial class LocalKeyspace<T>
 {
     private readonly NodeAccess _node;
 
@@ -28,6 +29,10 @@ public sealed class LocalKeyspace<T>
     /// <summary>Reads a key, and sees every acknowledged write. Returns null if the key does not exist.</summary>
     public async ValueTask<LocalEntry<T>?> GetAsync(string key, CancellationToken cancellationToken = default) =>
         Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
+
+    /// <summary>Tells whether a key exists, whatever the type of its value is.</summary>
+    public async ValueTask<bool> ExistsAsync(string key, CancellationToken cancellationToken = default) =>
+        (await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken)).Found;
 
     /// <summary>
     /// Stores a value, and returns its version. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after
@@ -59,6 +64,63 @@ public sealed class LocalKeyspace<T>
         CancellationToken cancellationToken = default
     ) => TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.VersionEquals, version), cancellationToken);
 
+    /// <summary>
+    /// Reads a key, and stores what a function makes of it, unless somebody has changed it meanwhile. Then <b>the
+    /// function runs again</b>, so it should do nothing else that lasts. The key keeps its expiry.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="change">Makes the new value of the entry, which is null if the key does not exist.</param>
+    /// <param name="ttl">A key that this creates disappears after this time; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The entry that it stored.</returns>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>version_mismatch</c> if others changed the key until the time limit. After an unknown
+    /// outcome the function never runs again.
+    /// </exception>
+    public async Task<LocalEntry<T>> UpdateAsync(
+        string key,
+        Func<LocalEntry<T>?, T> change,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        var began = Stopwatch.GetTimestamp();
+        for (var round = 0; ; round++)
+        {
+            var found = await GetAsync(key, cancellationToken);
+            var value = change(found);
+            // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
+            var lifetime = found switch
+            {
+                null => ttl,
+                { ExpiresAt: null } => null,
+                _ => Ttl.Keep,
+            };
+            var write = Format.Put(key, value, lifetime) with
+            {
+                Condition = found is null
+                    ? new(ConditionKind.NotExists, Timestamp.Zero)
+                    : new(ConditionKind.VersionEquals, found.Version),
+            };
+            var result = await WriteAsync(write, cancellationToken);
+            if (
+                result.Failure is not { Code: ErrorCode.VersionMismatch, Outcome: Outcome.NotApplied }
+                || Stopwatch.GetElapsedTime(began) >= _node.Timeout
+            )
+            {
+                var version = NodeAccess.Require(result).Version;
+                var expiresAt =
+                    found?.ExpiresAt is { } kept ? Timestamp.FromTime(kept)
+                    : write.TimeToLive is { } time ? version.Add(time)
+                    : Timestamp.Zero;
+                return new(key, value, version, expiresAt);
+            }
+
+            await NodeAccess.PauseAsync(round, cancellationToken);
+        }
+    }
+
     /// <summary>Deletes a key, whether or not it exists.</summary>
     public async Task DeleteAsync(string key, CancellationToken cancellationToken = default) =>
         NodeAccess.Require(await WriteAsync(KeyText.Deletion(key), cancellationToken));
@@ -84,17 +146,11 @@ public sealed class LocalKeyspace<T>
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        var query = KeyText.FirstPage(prefix);
-        do
+        await foreach (var page in ReadPagesAsync(KeyText.FirstPage(prefix), cancellationToken))
         {
-            var page = await _node.RunAsync(
-                () => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken),
-                cancellationToken
-            );
-            foreach (var row in NodeAccess.Require(page).Items)
+            foreach (var row in page.Items)
                 yield return Format.Read(row);
-            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
-        } while (query.ResumeKey is not null);
+        }
     }
 
     private async Task<Timestamp?> TryWriteAsync(

@@ -18,6 +18,9 @@ internal sealed class NodeAccess(
     TimeSpan timeout
 )
 {
+    private const int FirstPauseMilliseconds = 10;
+    private const int LongestPauseMilliseconds = 1000;
+
     private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
     private volatile Failure? _refusal;
 
@@ -39,6 +42,16 @@ internal sealed class NodeAccess(
     /// <exception cref="GrainDbException">The result is a failure.</exception>
     public static T Require<T>(T result)
         where T : IFailable<T> => result.Failure is { } failure ? throw new GrainDbException(failure) : result;
+
+    /// <summary>
+    /// Waits after a conflict, longer in each round from 0. The time is random, so that the same callers do not meet
+    /// again.
+    /// </summary>
+    public static Task PauseAsync(int round, CancellationToken cancellationToken) =>
+        Task.Delay(
+            Random.Shared.Next(Math.Min(FirstPauseMilliseconds << Math.Min(round, 10), LongestPauseMilliseconds)),
+            cancellationToken
+        );
 
     /// <summary>Reads on the caller's thread, because a local leader answers at once.</summary>
     public async ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken)

@@ -15,7 +15,7 @@ public sealed class ClusterNode
         (Name, Region) = (name, region);
         EndPoint = new IPEndPoint(IPAddress.Loopback, port);
         Address = new Uri($"http://{EndPoint}");
-        Http = new HttpClient { BaseAddress = Address };
+        Http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = Address };
     }
 
     /// <summary>

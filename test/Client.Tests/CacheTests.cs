@@ -24,7 +24,7 @@ public sealed class CacheTests : IDisposable
         _services = new ServiceCollection()
             .AddSingleton(fixture.Client)
             .AddSingleton<TimeProvider>(_time)
-            .AddGrainDbCache(prefix: _prefix)
+            .AddGrainDbCache(options => (options.Prefix, options.Timeout) = (_prefix, TimeSpan.FromSeconds(60)))
             .BuildServiceProvider();
         _cache = _services.GetRequiredService<IDistributedCache>();
         _stored = fixture.Client.EventualKeyspace("cache");
@@ -164,7 +164,7 @@ public sealed class CacheTests : IDisposable
         await SetAsync("value", new() { SlidingExpiration = Hour });
         _time.Advance(Hour / 2);
         using var client = new GrainDbClient(new Transport(_options, new WriteRefusingHandler(), TimeProvider.System));
-        var cache = new DistributedCache(client.EventualKeyspace("cache"), _prefix, _time);
+        var cache = new DistributedCache(client.EventualKeyspace("cache"), _prefix, _options.Timeout, _time);
 
         Assert.Equal("value", await cache.GetStringAsync("key", Ending));
         await Assert.ThrowsAsync<GrainDbException>(() => cache.RefreshAsync("key", Ending));
@@ -176,7 +176,13 @@ public sealed class CacheTests : IDisposable
         await Task.WhenAll(
             Enumerable
                 .Range(0, 64)
-                .Select(_ => new DistributedCache(_stored, _prefix, _time).SetStringAsync("key", "value", Ending))
+                .Select(_ =>
+                    new DistributedCache(_stored, _prefix, _options.Timeout, _time).SetStringAsync(
+                        "key",
+                        "value",
+                        Ending
+                    )
+                )
         );
 
         Assert.Equal("value", await GetAfterAsync(0));

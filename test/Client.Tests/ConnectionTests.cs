@@ -2,9 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Client.Http;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Client.Tests;
@@ -18,7 +15,7 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     public async Task Requests_and_watches_carry_the_key()
     {
         var seen = new ConcurrentQueue<string?>();
-        await using var server = await ServeAsync(context =>
+        await using var server = await StubServer.ServeAsync(context =>
         {
             seen.Enqueue(context.Request.Headers.Authorization);
             context.Response.StatusCode = 401;
@@ -37,7 +34,7 @@ public sealed class ConnectionTests(ClusterFixture fixture)
     public async Task An_operation_with_a_retry_is_one_span_and_one_duration_in_the_trace_of_its_caller()
     {
         var parents = new ConcurrentQueue<string?>();
-        await using var server = await ServeAsync(context =>
+        await using var server = await StubServer.ServeAsync(context =>
         {
             parents.Enqueue(context.Request.Headers.TraceParent);
             context.Response.StatusCode = parents.Count == 1 ? 503 : 403;
@@ -130,20 +127,6 @@ public sealed class ConnectionTests(ClusterFixture fixture)
             """{"customer":"Ada","apples":1}""",
             (await client.Keyspace("default").GetAsync("moved", Ending))!.Value.Text
         );
-    }
-
-    private static async Task<WebApplication> ServeAsync(Action<HttpContext> answer)
-    {
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        var server = builder.Build();
-        server.Run(context =>
-        {
-            answer(context);
-            return Task.CompletedTask;
-        });
-        await server.StartAsync(Ending);
-        return server;
     }
 
     /// <summary>Servers that answer with their names. Probes of all but one take 20 ms.</summary>

@@ -23,7 +23,7 @@ public sealed class TransportTests : IDisposable
                 _time
             )
             {
-                PauseAsync = (pause, _) =>
+                Delay = (pause, _) =>
                 {
                     _time.Advance(pause);
                     return Task.CompletedTask;

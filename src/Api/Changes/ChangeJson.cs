@@ -10,9 +10,9 @@ internal static class ChangeJson
 {
     public static string NameOf(FeedChange change) => change.Deleted ? "delete" : "put";
 
-    public static void WriteMembers(Utf8JsonWriter writer, string keyspace, FeedChange change)
+    public static void WriteMembers(Utf8JsonWriter writer, WatchRequest request, FeedChange change)
     {
-        writer.WriteString("keyspace"u8, keyspace);
+        writer.WriteString("keyspace"u8, request.Keyspace);
         JsonValues.WriteKey(writer, change.Key.Span);
         writer.WriteString("version"u8, change.Version.ToString());
         if (!change.Previous.IsZero)
@@ -23,6 +23,6 @@ internal static class ChangeJson
             return;
         JsonValues.WriteExpiry(writer, change.ExpiresAt);
         writer.WriteString("contentType"u8, MediaType.ToServe(change.ContentType));
-        JsonValues.WriteValue(writer, change.ContentType, change.Value.Span);
+        JsonValues.WriteValue(writer, change.ContentType, change.Value.Span, request.IsExact);
     }
 }

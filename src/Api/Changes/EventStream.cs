@@ -18,8 +18,7 @@ internal sealed class EventStream : IDisposable
     private readonly PipeWriter _body;
     private readonly Utf8JsonWriter _json;
     private readonly TimeProvider _time;
-    private readonly string _keyspace;
-    private readonly ulong _hash;
+    private readonly WatchRequest _request;
 
     public EventStream(HttpContext context, WatchRequest request, TimeProvider time)
     {
@@ -28,8 +27,7 @@ internal sealed class EventStream : IDisposable
         _body = context.Response.BodyWriter;
         _json = new Utf8JsonWriter(_body, JsonValues.WriterOptions);
         _time = time;
-        _keyspace = request.Keyspace;
-        _hash = request.Hash;
+        _request = request;
     }
 
     public static void SetHeaders(HttpResponse response)
@@ -43,7 +41,7 @@ internal sealed class EventStream : IDisposable
     {
         Begin(change.Position, ChangeJson.NameOf(change));
         _json.WriteStartObject();
-        ChangeJson.WriteMembers(_json, _keyspace, change);
+        ChangeJson.WriteMembers(_json, _request, change);
         End();
     }
 
@@ -57,7 +55,7 @@ internal sealed class EventStream : IDisposable
 
     /// <summary>Ends the stream with comments that say why, and from which cursor to continue.</summary>
     public void WriteEnd(string why, FeedPosition position) =>
-        Write($": {why}\n: cursor={FeedCursor.Format(_hash, position)}\n\n");
+        Write($": {why}\n: cursor={FeedCursor.Format(_request.Hash, position)}\n\n");
 
     /// <summary>Sends the written events.</summary>
     /// <returns>
@@ -82,7 +80,7 @@ internal sealed class EventStream : IDisposable
     public void Dispose() => _json.Dispose();
 
     private void Begin(FeedPosition position, string name) =>
-        Write($"id: {FeedCursor.Format(_hash, position)}\nevent: {name}\ndata: ");
+        Write($"id: {FeedCursor.Format(_request.Hash, position)}\nevent: {name}\ndata: ");
 
     private void End()
     {

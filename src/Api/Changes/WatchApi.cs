@@ -133,7 +133,7 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
             writer.Json.WriteStartObject();
             writer.Json.WriteString("event"u8, ChangeJson.NameOf(change));
             writer.Json.WriteString("cursor"u8, FeedCursor.Format(request.Hash, change.Position));
-            ChangeJson.WriteMembers(writer.Json, request.Keyspace, change);
+            ChangeJson.WriteMembers(writer.Json, request, change);
             writer.Json.WriteEndObject();
             await writer.PaceAsync();
         }

@@ -15,13 +15,15 @@ namespace GrainDb.Api.Changes;
 /// <param name="From">The feed begins after this position; null for now.</param>
 /// <param name="Wait">How long a long poll waits; null for a stream.</param>
 /// <param name="Timeout">Time limit until the first answer.</param>
+/// <param name="IsExact">See <see cref="ExactValues"/>.</param>
 internal sealed record WatchRequest(
     string Keyspace,
     byte[] Prefix,
     ulong Hash,
     FeedPosition? From,
     TimeSpan? Wait,
-    TimeSpan Timeout
+    TimeSpan Timeout,
+    bool IsExact
 )
 {
     public const string FromParameter = "from";
@@ -30,7 +32,14 @@ internal sealed record WatchRequest(
 
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
-    private static readonly string[] Parameters = ["prefix", "prefix64", FromParameter, WaitParameter];
+    private static readonly string[] Parameters =
+    [
+        "prefix",
+        "prefix64",
+        FromParameter,
+        WaitParameter,
+        ExactValues.Parameter,
+    ];
 
     /// <exception cref="GrainDbException">A parameter is invalid.</exception>
     public static WatchRequest Read(HttpContext context, TimeProvider time)
@@ -46,7 +55,8 @@ internal sealed record WatchRequest(
             hash,
             ReadFrom(context.Request.Headers, query, hash, time),
             ReadWait(query),
-            KeyRequest.ReadTimeout(context.Request.Headers)
+            KeyRequest.ReadTimeout(context.Request.Headers),
+            ExactValues.AreAsked(context, query)
         );
     }
 

@@ -32,6 +32,7 @@ internal static class WatchRoutes
                 "Makes the request a long poll: "
                     + "it returns JSON once there are changes, or without any after this time, 0s to 60s."
             )
+            .WithExactValues()
             .WithHeader(WatchRequest.LastEventIdHeader, "The id of the last event that you received; replaces from.")
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit until the first answer: 10s by default, at most 60s.")
             .WithAnswer(

@@ -10,7 +10,13 @@ namespace GrainDb.Api.Conflicts;
 
 internal static class ConflictAnswers
 {
-    public static async ValueTask WriteAsync(HttpContext context, string keyspace, bool areDocuments, ConflictPage page)
+    public static async ValueTask WriteAsync(
+        HttpContext context,
+        string keyspace,
+        bool areDocuments,
+        ConflictPage page,
+        bool exact
+    )
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -18,7 +24,7 @@ internal static class ConflictAnswers
         writer.Json.WriteStartArray("conflicts"u8);
         foreach (var conflict in page.Conflicts)
         {
-            Write(writer.Json, keyspace, areDocuments, conflict);
+            Write(writer.Json, keyspace, areDocuments, conflict, exact);
             await writer.PaceAsync();
         }
 
@@ -33,7 +39,13 @@ internal static class ConflictAnswers
         await writer.FlushAsync();
     }
 
-    private static void Write(Utf8JsonWriter json, string keyspace, bool areDocuments, ConflictRecord conflict)
+    private static void Write(
+        Utf8JsonWriter json,
+        string keyspace,
+        bool areDocuments,
+        ConflictRecord conflict,
+        bool exact
+    )
     {
         json.WriteStartObject();
         json.WriteString("id"u8, new ConflictId(keyspace, conflict.Key, new(conflict.At, conflict.Winner)).Format());
@@ -52,7 +64,7 @@ internal static class ConflictAnswers
             if (!loser.Field.IsEmpty && Utf8.IsValid(loser.Field.Span))
                 json.WriteString("field"u8, loser.Field.Span);
             if (!loser.Deleted)
-                WriteValue(json, areDocuments, loser);
+                WriteValue(json, areDocuments, loser, exact);
             json.WriteEndObject();
         }
 
@@ -61,10 +73,10 @@ internal static class ConflictAnswers
     }
 
     /// <summary>Values in data types are JSON, although they are stored without a media type.</summary>
-    private static void WriteValue(Utf8JsonWriter json, bool areDocuments, ConflictLoser loser)
+    private static void WriteValue(Utf8JsonWriter json, bool areDocuments, ConflictLoser loser, bool exact)
     {
         var contentType = areDocuments && loser.ContentType.Length == 0 ? MediaType.Json : loser.ContentType;
         json.WriteString("contentType"u8, MediaType.ToServe(contentType));
-        JsonValues.WriteValue(json, contentType, loser.Value.Span);
+        JsonValues.WriteValue(json, contentType, loser.Value.Span, exact);
     }
 }

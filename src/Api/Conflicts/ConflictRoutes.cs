@@ -35,6 +35,7 @@ internal static class ConflictRoutes
                 JsonSchemaType.Integer
             )
             .WithQuery(ConflictsApi.CursorParameter, "The cursor of the previous page, of the same keyspace.")
+            .WithExactValues()
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.")
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ConflictList))
             .WithErrors(

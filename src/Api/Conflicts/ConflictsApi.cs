@@ -38,7 +38,14 @@ internal sealed class ConflictsApi(
 
     public async ValueTask<Failure?> ListAsync(HttpContext context)
     {
-        var query = QueryParameters.Read(context, KeyspaceParameter, CursorParameter, LimitParameter);
+        var query = QueryParameters.Read(
+            context,
+            KeyspaceParameter,
+            CursorParameter,
+            LimitParameter,
+            ExactValues.Parameter
+        );
+        var exact = ExactValues.AreAsked(context, query);
         var timeout = KeyRequest.ReadTimeout(context.Request.Headers);
         var name = KeyAddress.CheckKeyspace(query.Required(KeyspaceParameter));
         if (
@@ -58,7 +65,8 @@ internal sealed class ConflictsApi(
             await LostWriteAnswers.WriteAsync(
                 context,
                 name,
-                await failover.ListLostAsync(name, position, limit, timeout, context.RequestAborted)
+                await failover.ListLostAsync(name, position, limit, timeout, context.RequestAborted),
+                exact
             );
             return null;
         }
@@ -70,7 +78,7 @@ internal sealed class ConflictsApi(
             return Gone(name);
         if (page.Failure is not null)
             return page.Failure;
-        await ConflictAnswers.WriteAsync(context, keyspace.Name, EventualRequest.IsCrdt(keyspace), page);
+        await ConflictAnswers.WriteAsync(context, keyspace.Name, EventualRequest.IsCrdt(keyspace), page, exact);
         return null;
     }
 

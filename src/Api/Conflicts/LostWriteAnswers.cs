@@ -31,7 +31,7 @@ internal static class LostWriteAnswers
     public static bool IsCursor(string text) =>
         OpaqueText.TryParse(text, Length, Length, out var bytes) && bytes[0] == Version;
 
-    public static async ValueTask WriteAsync(HttpContext context, string keyspace, LostWritePage page)
+    public static async ValueTask WriteAsync(HttpContext context, string keyspace, LostWritePage page, bool exact)
     {
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
@@ -39,7 +39,7 @@ internal static class LostWriteAnswers
         writer.Json.WriteStartArray("conflicts"u8);
         foreach (var write in page.Writes)
         {
-            Write(writer.Json, keyspace, write);
+            Write(writer.Json, keyspace, write, exact);
             await writer.PaceAsync();
         }
 
@@ -57,7 +57,7 @@ internal static class LostWriteAnswers
     private static byte[] HeadOf(string keyspace) =>
         [Version, .. SHA256.HashData(Encoding.UTF8.GetBytes(keyspace)).AsSpan(0, HashLength)];
 
-    private static void Write(Utf8JsonWriter json, string keyspace, LostWrite write)
+    private static void Write(Utf8JsonWriter json, string keyspace, LostWrite write, bool exact)
     {
         json.WriteStartObject();
         json.WriteString("keyspace"u8, keyspace);
@@ -76,7 +76,7 @@ internal static class LostWriteAnswers
         if (!write.Deleted)
         {
             json.WriteString("contentType"u8, MediaType.ToServe(write.ContentType));
-            JsonValues.WriteValue(json, write.ContentType, write.Value.Span);
+            JsonValues.WriteValue(json, write.ContentType, write.Value.Span, exact);
         }
 
         json.WriteEndObject();

@@ -31,7 +31,7 @@ internal sealed class BatchApi(
     public async ValueTask<Failure?> PostAsync(HttpContext context)
     {
         var headers = context.Request.Headers;
-        QueryParameters.Read(context);
+        var exact = ExactValues.AreAsked(context, QueryParameters.Read(context, ExactValues.Parameter));
         KeyRequest.RefuseUnsupportedHeaders(headers);
         var idempotencyKey = IdempotencyKey.Read(context);
         var timeout = KeyRequest.ReadTimeout(headers);
@@ -57,7 +57,7 @@ internal sealed class BatchApi(
             context.RequestAborted
         ).RunAsync();
         context.RequestAborted.ThrowIfCancellationRequested();
-        await WriteAsync(context, steps, results, session);
+        await WriteAsync(context, steps, results, session, exact);
         return null;
     }
 
@@ -106,7 +106,8 @@ internal sealed class BatchApi(
         HttpContext context,
         List<BatchStep> steps,
         BatchResult[] results,
-        Timestamp session
+        Timestamp session,
+        bool exact
     )
     {
         foreach (var result in results)
@@ -127,7 +128,7 @@ internal sealed class BatchApi(
         writer.Json.WriteStartArray("results"u8);
         for (var i = 0; i < results.Length; i++)
         {
-            WriteResult(writer.Json, steps[i], results[i]);
+            WriteResult(writer.Json, steps[i], results[i], exact);
             await writer.PaceAsync();
         }
 
@@ -136,7 +137,7 @@ internal sealed class BatchApi(
         await writer.FlushAsync();
     }
 
-    private static void WriteResult(Utf8JsonWriter writer, BatchStep step, BatchResult result)
+    private static void WriteResult(Utf8JsonWriter writer, BatchStep step, BatchResult result, bool exact)
     {
         writer.WriteStartObject();
         if (result.Failure is { } failure)
@@ -169,7 +170,7 @@ internal sealed class BatchApi(
         else if (result.EventualRead is var (found, content))
         {
             writer.WriteNumber("status"u8, EventualAnswers.StatusOf(content));
-            EventualAnswers.WriteMembers(writer, content, found.Context);
+            EventualAnswers.WriteMembers(writer, content, found.Context, exact);
         }
         else
         {
@@ -178,7 +179,7 @@ internal sealed class BatchApi(
             writer.WriteString("version"u8, read.Version.ToString());
             JsonValues.WriteExpiry(writer, read.ExpiresAt.GetValueOrDefault());
             writer.WriteString("contentType"u8, MediaType.ToServe(read.ContentType));
-            JsonValues.WriteValue(writer, read.ContentType, read.Value.Span);
+            JsonValues.WriteValue(writer, read.ContentType, read.Value.Span, exact);
         }
 
         writer.WriteEndObject();

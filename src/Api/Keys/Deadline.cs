@@ -34,9 +34,12 @@ internal sealed class Deadline : IDisposable
         );
 
     /// <summary>Starts a deadline by a timeout that was read before.</summary>
-    public static Deadline Start(HttpContext context, TimeSpan timeout)
+    public static Deadline Start(HttpContext context, TimeSpan timeout) => Start(timeout, context.RequestAborted);
+
+    /// <summary>Starts a deadline outside HTTP.</summary>
+    public static Deadline Start(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var source = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        var source = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         source.CancelAfter(timeout);
         return new Deadline(source, timeout);
     }

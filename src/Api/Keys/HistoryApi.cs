@@ -27,9 +27,11 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
             Consistency.Parameter,
             KeyRequest.ExplainParameter,
             LimitParameter,
-            ScanQueries.CursorParameter
+            ScanQueries.CursorParameter,
+            ExactValues.Parameter
         );
         request.RefuseExplain();
+        var exact = ExactValues.AreAsked(context, request.Query);
         var key = request.RequireKey();
         var before = request.Query.Text(ScanQueries.CursorParameter) is { } cursor
             ? HistoryCursor.Parse(cursor, request.Keyspace, key)
@@ -50,7 +52,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
         writer.Json.WriteStartArray("versions"u8);
         foreach (var version in result.Versions)
         {
-            WriteVersion(writer.Json, version, Caller.Of(context));
+            WriteVersion(writer.Json, version, Caller.Of(context), exact);
             await writer.PaceAsync();
         }
 
@@ -66,7 +68,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
         return null;
     }
 
-    private void WriteVersion(Utf8JsonWriter writer, HistoryItem item, Caller? caller)
+    private void WriteVersion(Utf8JsonWriter writer, HistoryItem item, Caller? caller, bool exact)
     {
         writer.WriteStartObject();
         writer.WriteString("version"u8, item.Version.ToString());
@@ -75,7 +77,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
         if (!item.Deleted)
         {
             writer.WriteString("contentType"u8, MediaType.ToServe(item.ContentType));
-            JsonValues.WriteValue(writer, item.ContentType, item.Value.Span);
+            JsonValues.WriteValue(writer, item.ContentType, item.Value.Span, exact);
         }
 
         JsonValues.WriteExpiry(writer, item.ExpiresAt);

@@ -111,16 +111,29 @@ internal static class KeyRouteDocs
     /// <summary>Marks the summary of a route with <c>key64</c>, because summaries must differ.</summary>
     public static string Summary(string what, bool inPath) => inPath ? what : $"{what} (key64)";
 
-    public static IEndpointConventionBuilder WithScan(this IEndpointConventionBuilder builder) =>
+    public static IEndpointConventionBuilder WithBounds(this IEndpointConventionBuilder builder) =>
         builder
-            .WithPath("keyspace", "Name of the keyspace.")
-            .WithQuery(KeyRequest.Key64Parameter, "Read this key instead of scanning: base64url. Padding is optional.")
             .WithQuery("prefix", "Only keys that begin with this text.")
             .WithQuery("prefix64", "The prefix as base64url.")
             .WithQuery("start", "First key of the interval.")
             .WithQuery("start64", "The first key as base64url.")
             .WithQuery("end", "First key after the interval.")
-            .WithQuery("end64", "The first key after the interval as base64url.")
+            .WithQuery("end64", "The first key after the interval as base64url.");
+
+    public static IEndpointConventionBuilder WithExactValues(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithQuery(
+                ExactValues.Parameter,
+                "Give JSON values as value instead of json, with all their white space.",
+                JsonSchemaType.Boolean
+            )
+            .WithHeader(ExactValues.Header, "The same as exact.");
+
+    public static IEndpointConventionBuilder WithScan(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithPath("keyspace", "Name of the keyspace.")
+            .WithQuery(KeyRequest.Key64Parameter, "Read this key instead of scanning: base64url. Padding is optional.")
+            .WithBounds()
             .WithQuery(
                 "limit",
                 "Most rows of a page, 1 to 10000; 100 by default. A page with large values can have fewer.",
@@ -128,11 +141,7 @@ internal static class KeyRouteDocs
             )
             .WithQuery("reverse", "Descending order.", JsonSchemaType.Boolean)
             .WithQuery("keysOnly", "Leave the values out.", JsonSchemaType.Boolean)
-            .WithQuery(
-                ScanQueries.ExactParameter,
-                "Give JSON values as value instead of json, with all their white space.",
-                JsonSchemaType.Boolean
-            )
+            .WithExactValues()
             .WithQuery(
                 ScanQueries.CursorParameter,
                 "The cursor of the previous page. The rest of the query must be the same, except for limit."

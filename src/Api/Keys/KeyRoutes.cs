@@ -174,6 +174,7 @@ internal static class KeyRoutes
                 JsonSchemaType.Integer
             )
             .WithQuery(ScanQueries.CursorParameter, "The cursor of the previous page.")
+            .WithExactValues()
             .WithReadParameters()
             .WithAnswer(
                 StatusCodes.Status200OK,
@@ -201,6 +202,7 @@ internal static class KeyRoutes
             )
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the whole batch: 10s by default, at most 60s.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
+            .WithExactValues()
             .WithJsonBody(typeof(BatchBody), required: true)
             .WithIdempotency()
             .WithAnswer(
@@ -219,6 +221,7 @@ internal static class KeyRoutes
     private static IEndpointConventionBuilder WithGetParameters(this IEndpointConventionBuilder builder) =>
         builder
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
+            .WithExactValues()
             .WithReadConditions()
             .WithReadParameters();
 
@@ -238,7 +241,7 @@ internal static class KeyRoutes
             .WithHeader(KeyRequest.ContextHeader, EventualDocs.ContextText)
             .WithCommonParameters();
 
-    private static IEndpointConventionBuilder WithReadParameters(this IEndpointConventionBuilder builder) =>
+    public static IEndpointConventionBuilder WithReadParameters(this IEndpointConventionBuilder builder) =>
         builder
             .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
             .WithHeader(
@@ -251,7 +254,7 @@ internal static class KeyRoutes
             )
             .WithCommonParameters();
 
-    private static IEndpointConventionBuilder WithCommonParameters(this IEndpointConventionBuilder builder) =>
+    public static IEndpointConventionBuilder WithCommonParameters(this IEndpointConventionBuilder builder) =>
         builder
             .WithHeader(
                 KeyRequest.TimeoutHeader,

@@ -86,6 +86,7 @@ internal sealed class KeysApi(
             write: false,
             KeyRequest.Key64Parameter,
             AsOfParameter,
+            ExactValues.Parameter,
             Consistency.Parameter,
             KeyRequest.ExplainParameter
         );

@@ -16,16 +16,13 @@ internal static class ScanAnswers
             ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
             : WriteObjectAsync(context, result, cursor, keysOnly, exact);
 
-    /// <summary>
-    /// Writes one row. A transaction's own write has no version yet. With <paramref name="exact"/>, JSON is written as
-    /// text, which keeps its white space.
-    /// </summary>
+    /// <summary>Writes one row. A transaction's own write has no version yet.</summary>
     public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly, bool exact)
     {
         writer.WriteStartObject();
         JsonValues.WriteKey(writer, item.Key.Span);
         if (!keysOnly)
-            JsonValues.WriteValue(writer, exact ? MediaType.Default : item.ContentType, item.Value.Span);
+            JsonValues.WriteValue(writer, item.ContentType, item.Value.Span, exact);
         if (!item.Version.IsZero)
             JsonValues.WriteTimestamp(writer, "version"u8, item.Version);
         JsonValues.WriteExpiry(writer, item.ExpiresAt);

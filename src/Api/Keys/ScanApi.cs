@@ -1,4 +1,5 @@
 using GrainDb.Api.Access;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Microsoft.AspNetCore.Http;
@@ -20,7 +21,7 @@ internal sealed class ScanApi(IKeyValueStore store, TimeProvider time)
         var request = KeyRequest.Read(context, write: false, Parameters);
         request.RefuseExplain();
         var query = ScanQueries.Read(request.Query, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
-        var exact = request.Query.Flag(ScanQueries.ExactParameter);
+        var exact = ExactValues.AreAsked(context, request.Query);
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
         var hash = ScanCursor.Hash(request.Keyspace, query);

@@ -6,20 +6,16 @@ namespace GrainDb.Api.Keys;
 internal static class ScanQueries
 {
     public const string CursorParameter = "cursor";
-    public const string ExactParameter = "exact";
+
+    public static readonly string[] Bounds = ["prefix", "prefix64", "start", "start64", "end", "end64"];
 
     public static readonly string[] Parameters =
     [
-        "prefix",
-        "prefix64",
-        "start",
-        "start64",
-        "end",
-        "end64",
+        .. Bounds,
         "limit",
         "reverse",
         "keysOnly",
-        ExactParameter,
+        ExactValues.Parameter,
         CursorParameter,
     ];
 

@@ -12,12 +12,22 @@ namespace GrainDb.Api.Keys;
 /// <param name="Transaction">The transaction in the path; none in a request for a new one.</param>
 /// <param name="Timeout">Time limit of the operation.</param>
 /// <param name="Session">Highest timestamp that the session has seen; zero for none.</param>
-internal readonly record struct TransactionRequest(TransactionId Transaction, TimeSpan Timeout, Timestamp Session)
+/// <param name="Query">The decoded query.</param>
+internal readonly record struct TransactionRequest(
+    TransactionId Transaction,
+    TimeSpan Timeout,
+    Timestamp Session,
+    QueryParameters Query
+)
 {
     public const string IdParameter = "id";
 
     /// <summary>Parses route, query and headers.</summary>
-    public static TransactionRequest Read(HttpContext context, string? refuseIdempotency)
+    public static TransactionRequest Read(
+        HttpContext context,
+        string? refuseIdempotency,
+        params ReadOnlySpan<string> known
+    )
     {
         var id = context.Request.RouteValues.TryGetValue(IdParameter, out var value)
             ? ParseId((string?)value)
@@ -25,7 +35,7 @@ internal readonly record struct TransactionRequest(TransactionId Transaction, Ti
         // Any key can ask for the outcome, also the successor of one that was revoked during a commit.
         if (!HttpMethods.IsGet(context.Request.Method))
             Caller.Of(context)?.RequireOwn(id);
-        QueryParameters.Read(context);
+        var query = QueryParameters.Read(context, known);
         var headers = context.Request.Headers;
         KeyRequest.RefuseUnsupportedHeaders(headers);
         RefuseConsistency(headers);
@@ -34,7 +44,8 @@ internal readonly record struct TransactionRequest(TransactionId Transaction, Ti
         return new(
             id,
             KeyRequest.ReadTimeout(headers),
-            SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader))
+            SessionToken.Parse(Headers.Single(headers, KeyRequest.SessionHeader)),
+            query
         );
     }
 

@@ -48,14 +48,15 @@ internal static class JsonValues
     private static bool FitsInPath(ReadOnlySpan<byte> key) =>
         !key.Contains((byte)0) && !key.SequenceEqual("."u8) && !key.SequenceEqual(".."u8);
 
-    public static void WriteValue(Utf8JsonWriter writer, string contentType, ReadOnlySpan<byte> value)
+    /// <summary>With <paramref name="exact"/>, JSON is written as text, which keeps its white space.</summary>
+    public static void WriteValue(Utf8JsonWriter writer, string contentType, ReadOnlySpan<byte> value, bool exact)
     {
         var isAscii = Ascii.IsValid(value);
         if (!isAscii && !Utf8.IsValid(value))
         {
             WriteBase64(writer, "value64"u8, value);
         }
-        else if (JsonBody.IsJson(contentType) && IsDocument(value))
+        else if (!exact && JsonBody.IsJson(contentType) && IsDocument(value))
         {
             writer.WritePropertyName("json"u8);
             WriteOnOneLine(writer, value);

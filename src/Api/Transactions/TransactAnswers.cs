@@ -16,7 +16,8 @@ internal static class TransactAnswers
         HttpContext context,
         TransactBody body,
         TransactRequest asked,
-        TransactResult result
+        TransactResult result,
+        bool exact
     )
     {
         context.Response.ContentType = "application/json";
@@ -33,7 +34,7 @@ internal static class TransactAnswers
         // same answer.
         var hasExpiry = asked.Idempotency is null;
         foreach (var read in result.Reads)
-            await WriteReadAsync(writer, hasExpiry ? read : WithoutExpiry(read));
+            await WriteReadAsync(writer, hasExpiry ? read : WithoutExpiry(read), exact);
         for (var i = 0; result.Committed && i < asked.Writes.Count; i++)
         {
             writer.Json.WriteStartObject();
@@ -94,7 +95,7 @@ internal static class TransactAnswers
             Rows = read.Rows is { } rows ? [.. rows.Select(row => row with { ExpiresAt = default })] : null,
         };
 
-    private static async ValueTask WriteReadAsync(PacedJsonWriter writer, TransactFound read)
+    private static async ValueTask WriteReadAsync(PacedJsonWriter writer, TransactFound read, bool exact)
     {
         writer.Json.WriteStartObject();
         if (read.Rows is { } rows)
@@ -102,7 +103,7 @@ internal static class TransactAnswers
             writer.Json.WriteStartArray("items"u8);
             foreach (var row in rows)
             {
-                ScanAnswers.WriteItem(writer.Json, row, keysOnly: false, exact: false);
+                ScanAnswers.WriteItem(writer.Json, row, keysOnly: false, exact);
                 await writer.PaceAsync();
             }
 
@@ -114,7 +115,7 @@ internal static class TransactAnswers
             writer.Json.WriteString("version"u8, item.Version.ToString());
             JsonValues.WriteExpiry(writer.Json, item.ExpiresAt);
             writer.Json.WriteString("contentType"u8, MediaType.ToServe(item.ContentType));
-            JsonValues.WriteValue(writer.Json, item.ContentType, item.Value.Span);
+            JsonValues.WriteValue(writer.Json, item.ContentType, item.Value.Span, exact);
         }
         else
         {

@@ -14,7 +14,8 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
 
     public async ValueTask<Failure?> PostAsync(HttpContext context)
     {
-        var request = TransactionRequest.Read(context, refuseIdempotency: null);
+        var request = TransactionRequest.Read(context, refuseIdempotency: null, ExactValues.Parameter);
+        var exact = ExactValues.AreAsked(context, request.Query);
         var key = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
@@ -39,7 +40,7 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
             );
         else if (!result.CommitTimestamp.IsZero)
             KeyHeaders.SetSnapshot(context.Response.Headers, result.CommitTimestamp, servedBy: null, request.Session);
-        await TransactAnswers.WriteAsync(context, body, asked, result);
+        await TransactAnswers.WriteAsync(context, body, asked, result, exact);
         return null;
     }
 

@@ -1,5 +1,6 @@
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -35,7 +36,7 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
     {
         var request = Read(context, write: false, ScanQueries.Parameters);
         var query = ScanQueries.Read(request.Query, asOf: Timestamp.Zero);
-        var exact = request.Query.Flag(ScanQueries.ExactParameter);
+        var exact = ExactValues.AreAsked(context, request.Query);
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
         // The hash has the transaction's id, because a cursor is only valid in its transaction: others do not see its

@@ -222,6 +222,7 @@ internal static class TransactionRoutes
                     + "After a conflict the node runs it again until the time limit."
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
+            .WithExactValues()
             .WithJsonBody(typeof(TransactBody), required: true)
             .WithAnswer(
                 StatusCodes.Status200OK,

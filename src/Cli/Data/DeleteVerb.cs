@@ -5,15 +5,16 @@ namespace GrainDb.Cli.Data;
 
 internal sealed class DeleteVerb : KeyspaceVerb
 {
-    private readonly Argument<string> _key = KeyArgument();
+    private readonly Argument<string?> _key = new("KEY") { Description = "The key.", Arity = ArgumentArity.ZeroOrOne };
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<string> _level = LevelOption.Create();
+    private readonly PrefixDeletion _many;
 
     public DeleteVerb()
         : base(
             "delete",
             """
-            Delete a key.
+            Delete a key, or all keys with a prefix.
             A key that does not exist is no error. Exit code 1: the condition does not hold.
             Example: graindb delete greeting
             """
@@ -22,10 +23,19 @@ internal sealed class DeleteVerb : KeyspaceVerb
         Add(_key);
         Add(_ifVersion);
         Add(_level);
+        _many = new PrefixDeletion(this);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
+        if (_many.ReadRange(context, hasKey: context.Get(_key) is not null, text => ToKey(context, text)) is { } range)
+        {
+            if ((context.Get(_ifVersion) ?? context.Get(_level)) is not null)
+                throw new VerbException($"{_ifVersion.Name} and {_level.Name} are for one key.");
+            await _many.RunAsync(context, Keyspace(context), range, cancellationToken);
+            return ExitCode.Success;
+        }
+
         var key = ToKey(context, context.Get(_key));
         var keyspace = Keyspace(context);
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);

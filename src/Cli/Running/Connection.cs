@@ -21,6 +21,7 @@ internal sealed class Connection : IDisposable
             ConnectTimeout = TimeSpan.FromSeconds(2),
             AllowAutoRedirect = false,
             UseCookies = false,
+            Proxy = new EnvironmentProxy(),
         };
         ServerTrust.Configure(handler, options.CaFile, $"--ca or {CommonOptions.CaVariable}");
         _transport = new Transport(options, handler, TimeProvider.System);

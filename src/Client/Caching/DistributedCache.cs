@@ -6,16 +6,20 @@ namespace GrainDb.Client.Caching;
 /// <summary>
 /// A cache in an eventual keyspace that keeps siblings. <see cref="CacheEntry"/> decides between them.
 /// </summary>
-internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string prefix, TimeProvider time)
-    : IDistributedCache
+internal sealed class DistributedCache(
+    EventualKeyspace<Blob> keyspace,
+    string prefix,
+    TimeSpan limit,
+    TimeProvider time
+) : IDistributedCache
 {
     private const int Turns = 1024;
     private const int MostAttempts = 10;
 
-    /// <summary>
-    /// After this time a writer goes on without its turn, so that time limits do not add up while the database is down.
-    /// </summary>
+    /// <summary>After this time, or half of its own, a writer goes on without its turn.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
+
+    private readonly OutageGuard _guard = new(keyspace.Time);
 
     /// <summary>
     /// Writers of a key take turns within this program. Else each would leave a sibling, which every later read has to
@@ -61,12 +65,13 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
 
     private async Task<CacheEntry?> ReadAsync(Key key, bool mustRenew, CancellationToken cancellationToken)
     {
-        var siblings = await keyspace.GetAsync(key, cancellationToken);
+        var began = Begin();
+        var siblings = await GetAsync(key, began, cancellationToken);
         var now = Now;
         try
         {
             if (CacheEntry.ToWriteBack(siblings.Values, now) is not null)
-                await WriteAsync(key, found => CacheEntry.ToWriteBack(found, now), cancellationToken);
+                await WriteAsync(key, found => CacheEntry.ToWriteBack(found, now), began, cancellationToken);
         }
         catch (GrainDbException) when (!mustRenew)
         {
@@ -76,38 +81,41 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
         return CacheEntry.Choose(siblings.Values, now);
     }
 
+    private async Task WriteAsync(
+        Key key,
+        Func<IReadOnlyList<Blob>, CacheEntry?> change,
+        CancellationToken cancellationToken
+    ) => await WriteAsync(key, change, Begin(), cancellationToken);
+
     /// <summary>
     /// Replaces the values of a key by what <paramref name="change"/> makes of them, unless that is null.
     /// </summary>
     private async Task WriteAsync(
         Key key,
         Func<IReadOnlyList<Blob>, CacheEntry?> change,
+        long began,
         CancellationToken cancellationToken
     )
     {
         var turn = _turns[(uint)key.GetHashCode() % Turns];
-        var hasTurn = await turn.WaitAsync(LongestWait, cancellationToken);
+        var half = Left(began) / 2;
+        var hasTurn = await turn.WaitAsync(half < LongestWait ? half : LongestWait, cancellationToken);
         try
         {
             for (var attempts = 1; ; attempts++)
             {
+                var pause = RetryRules.Jitter(attempts);
                 try
                 {
-                    var found = await keyspace.GetAsync(key, cancellationToken);
+                    var found = await GetAsync(key, began, cancellationToken);
                     if (change(found.Values) is { } entry)
-                        await keyspace.PutAsync(
-                            key,
-                            entry.Encode(),
-                            found.Context,
-                            entry.TimeToLive(Now),
-                            cancellationToken
-                        );
+                        await PutAsync(key, entry, found.Context, began, cancellationToken);
                     return;
                 }
                 catch (GrainDbException exception)
-                    when (exception.Code == Failure.TooManySiblings && attempts < MostAttempts)
+                    when (exception.Code == Failure.TooManySiblings && attempts < MostAttempts && pause < Left(began))
                 {
-                    await Task.Delay(RetryRules.Jitter(attempts), TimeProvider.System, cancellationToken);
+                    await Task.Delay(pause, TimeProvider.System, cancellationToken);
                 }
             }
         }
@@ -115,6 +123,51 @@ internal sealed class DistributedCache(EventualKeyspace<Blob> keyspace, string p
         {
             if (hasTurn)
                 turn.Release();
+        }
+    }
+
+    /// <returns>The time at which a call of the cache began.</returns>
+    private long Begin()
+    {
+        _guard.Admit();
+        return keyspace.Time.GetTimestamp();
+    }
+
+    /// <summary>At least the shortest time limit that a request can have.</summary>
+    private TimeSpan Left(long began) =>
+        TimeSpan.FromMilliseconds(Math.Max(1, (limit - keyspace.Time.GetElapsedTime(began)).TotalMilliseconds));
+
+    private async Task<Siblings<Blob>> GetAsync(Key key, long began, CancellationToken cancellationToken)
+    {
+        var reading = keyspace.Within(Left(began)).GetAsync(key, cancellationToken);
+        await NoteAsync(reading);
+        return await reading;
+    }
+
+    private Task PutAsync(
+        Key key,
+        CacheEntry entry,
+        string? context,
+        long began,
+        CancellationToken cancellationToken
+    ) =>
+        NoteAsync(
+            keyspace
+                .Within(Left(began))
+                .PutAsync(key, entry.Encode(), context, entry.TimeToLive(Now), cancellationToken)
+        );
+
+    private async Task NoteAsync(Task request)
+    {
+        try
+        {
+            await request;
+            _guard.NoteAnswer();
+        }
+        catch (GrainDbException exception)
+        {
+            _guard.Note(exception.Failure);
+            throw;
         }
     }
 }

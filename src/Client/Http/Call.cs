@@ -115,6 +115,10 @@ internal sealed class Call
     public static string WithQuery(string path, string parameter) =>
         parameter.Length == 0 ? path : $"{path}{(path.Contains('?') ? '&' : '?')}{parameter}";
 
+    /// <summary>A cursor can come back from a browser, so it is escaped.</summary>
+    public static string WithCursor(string path, string? cursor) =>
+        WithQuery(path, cursor is null ? "" : $"cursor={Uri.EscapeDataString(cursor)}");
+
     public static string WithTimeToLive(string path, TimeSpan? ttl) =>
         WithQuery(path, ttl is { } time ? $"ttl={Ttl.Format(time)}" : "");
 
@@ -137,6 +141,9 @@ internal sealed class Call
                 _ => null,
             }
         );
+
+    /// <summary>Asks for the stored bytes of JSON values. Nodes of earlier versions ignore this.</summary>
+    public Call Exact(bool isExact) => With("GrainDb-Exact", isExact ? "true" : null);
 
     public Call With(string header, string? value)
     {

@@ -35,6 +35,8 @@ internal sealed class Endpoints
 
     public bool AreAllUntrusted => Array.TrueForAll(_endpoints, endpoint => endpoint.IsUntrusted);
 
+    public IReadOnlyList<Endpoint> All => _endpoints;
+
     public IEnumerable<string> Addresses => _endpoints.Select(endpoint => endpoint.Address);
 
     /// <summary>
@@ -100,19 +102,36 @@ internal sealed class Endpoints
         }
     }
 
+    /// <summary>
+    /// Drops the user and the password. HttpClient never sends them, but messages and spans would show them.
+    /// </summary>
     private static string Check(string address) =>
         Uri.TryCreate(address, UriKind.Absolute, out var uri)
         && (uri.Scheme == Uri.UriSchemeHttp || uri.Scheme == Uri.UriSchemeHttps)
         && uri.Query.Length == 0
-            ? uri.AbsoluteUri.TrimEnd('/')
+            ? uri.GetComponents(UriComponents.HttpRequestUrl, UriFormat.UriEscaped).TrimEnd('/')
             : throw new ArgumentException(
                 $"'{WithoutSecret(address)}' is no endpoint; it must be like http://localhost:8080.",
                 nameof(address)
             );
 
-    /// <summary>A comma in the place of a semicolon makes <c>Key=…</c> an address.</summary>
-    private static string WithoutSecret(string? address) =>
-        address?.Split('=', 2) is [var name, _] ? $"{name}=…" : address ?? "";
+    /// <summary>
+    /// A comma in the place of a semicolon makes <c>Key=…</c> an address. A comma in a password cuts the address
+    /// before its <c>@</c>, so all that follows a colon and is no port can be secret.
+    /// </summary>
+    private static string WithoutSecret(string? address)
+    {
+        if (address?.Split('=', 2) is [var name, _] && !name.Contains(':', StringComparison.Ordinal))
+            return $"{name}=…";
+        address ??= "";
+        var host = address.IndexOf("://", StringComparison.Ordinal) is >= 0 and var scheme ? scheme + 3 : 0;
+        if (address.LastIndexOf('@') is >= 0 and var at)
+            return $"{address[..Math.Min(host, at)]}…{address[at..].Split('=')[0]}";
+        var colon = address.IndexOf(':', host);
+        if (colon >= 0 && address.AsSpan(colon + 1).ContainsAnyExceptInRange('0', '9'))
+            return $"{address[..colon]}:…";
+        return address.Split('=', 2) is [var start, _] ? $"{start}=…" : address;
+    }
 
     /// <param name="address">The address without a slash at its end.</param>
     internal sealed class Endpoint(string address)

@@ -18,6 +18,9 @@ internal sealed class Transport : IDisposable
     private readonly DistanceProbe? _probe;
     private readonly TimeProvider _time;
 
+    /// <summary>Never disposed, because calls still look at its token afterwards. It has no timer.</summary>
+    private readonly CancellationTokenSource _disposed = new();
+
     public Transport(GrainDbClientOptions options, HttpMessageHandler handler, TimeProvider time)
     {
         _endpoints = new Endpoints(options.Endpoints, time);
@@ -30,14 +33,44 @@ internal sealed class Transport : IDisposable
     }
 
     /// <summary>Time limit of a request with all its attempts.</summary>
-    public TimeSpan Timeout { get; }
+    public TimeSpan Timeout { get; private set; }
 
     public TimeProvider Time => _time;
 
     public int EndpointCount => _endpoints.Count;
 
+    /// <summary>Cancelled when the client is disposed.</summary>
+    public CancellationToken Disposed => _disposed.Token;
+
     /// <summary>How it waits between attempts; tests need not wait.</summary>
-    public Func<TimeSpan, CancellationToken, Task> PauseAsync { get; init; } = Task.Delay;
+    public Func<TimeSpan, CancellationToken, Task> Delay { get; init; } = Task.Delay;
+
+    /// <summary>The same connections and endpoints with another time limit. Do not dispose it.</summary>
+    public Transport Within(TimeSpan timeout)
+    {
+        var view = (Transport)MemberwiseClone();
+        view.Timeout = timeout;
+        return view;
+    }
+
+    /// <summary>Waits between attempts.</summary>
+    /// <exception cref="ObjectDisposedException">The client is disposed meanwhile.</exception>
+    public async Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Disposed);
+        try
+        {
+            await Delay(pause, ending.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            ThrowIfDisposed();
+            throw new TaskCanceledException(message: null, innerException: null, cancellationToken);
+        }
+    }
+
+    public void ThrowIfDisposed() =>
+        ObjectDisposedException.ThrowIf(_disposed.IsCancellationRequested, typeof(GrainDbClient));
 
     /// <returns>The answer: a success, or a refusal that repeating the request would not change.</returns>
     /// <exception cref="GrainDbException">Every attempt within the time limit failed.</exception>
@@ -61,7 +94,7 @@ internal sealed class Transport : IDisposable
         {
             // An unanswered attempt may lie in a node that hangs, and run much later: ask for the full guarantee.
             var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
-            var answer = await TryAsync(call, limit, repeatsFor: isUnknown ? null : Timeout, cancellationToken);
+            var answer = await TryAsync(Choose(), call, limit, isUnknown ? null : Timeout, cancellationToken);
             if (answer.Failure is not { } failure)
                 return answer;
             if (!RetryRules.MayRepeat(failure, call.IsInTransaction))
@@ -81,21 +114,34 @@ internal sealed class Transport : IDisposable
 
     /// <summary>Sends a request once.</summary>
     public Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken) =>
-        TryAsync(call, limit, repeatsFor: null, cancellationToken);
+        TryAsync(Choose(), call, limit, repeatsFor: null, cancellationToken);
+
+    /// <summary>Sends a GET once to each endpoint. All have ended within the limit.</summary>
+    public IEnumerable<Task<(string Address, Answer Answer)>> AskEach(
+        string path,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    ) =>
+        _endpoints.All.Select(async endpoint =>
+            (
+                endpoint.Address,
+                await TryAsync(endpoint, Call.Harmless(HttpMethod.Get, path), limit - Grace, null, cancellationToken)
+            )
+        );
 
     private async Task<Answer> TryAsync(
+        Endpoints.Endpoint endpoint,
         Call call,
         TimeSpan limit,
         TimeSpan? repeatsFor,
         CancellationToken cancellationToken
     )
     {
-        var endpoint = Choose();
+        ThrowIfDisposed();
         using var ending = new CancellationTokenSource(limit + Grace, _time);
-        using var link = cancellationToken.UnsafeRegister(
-            static source => ((CancellationTokenSource)source!).Cancel(),
-            ending
-        ); // cheaper than a linked source
+        // Cheaper than a linked source.
+        using var link = cancellationToken.UnsafeRegister(Cancel, ending);
+        using var disposal = Disposed.UnsafeRegister(Cancel, ending);
         try
         {
             using var request = call.ToRequest(endpoint.Address, limit, repeatsFor);
@@ -106,8 +152,11 @@ internal sealed class Transport : IDisposable
         }
         catch (Exception exception) when (IsNoAnswer(exception, cancellationToken))
         {
+            ThrowIfDisposed();
             return Note(endpoint, new Answer(Explain(endpoint, exception)));
         }
+
+        static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
     }
 
     /// <summary>Opens a stream of events, which can last for days, in one attempt.</summary>
@@ -115,9 +164,10 @@ internal sealed class Transport : IDisposable
     /// <exception cref="GrainDbException">The request was refused.</exception>
     public async Task<(EventStream? Stream, Failure? Failure)> OpenAsync(Call call, CancellationToken cancellationToken)
     {
+        ThrowIfDisposed();
         var endpoint = Choose();
         using var late = new CancellationTokenSource(Timeout + Grace, _time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token, Disposed);
         Answer answer;
         try
         {
@@ -128,6 +178,7 @@ internal sealed class Transport : IDisposable
                 _endpoints.Succeeded(endpoint);
                 return (
                     new EventStream(
+                        this,
                         endpoint,
                         response,
                         await response.Content.ReadAsStreamAsync(cancellationToken),
@@ -142,6 +193,7 @@ internal sealed class Transport : IDisposable
         }
         catch (Exception exception) when (IsNoAnswer(exception, cancellationToken))
         {
+            ThrowIfDisposed();
             answer = new Answer(Explain(endpoint, exception));
         }
 
@@ -158,7 +210,11 @@ internal sealed class Transport : IDisposable
         return Failure.Unanswered($"{stream.Endpoint} ended the stream.");
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _disposed.Cancel();
+        _http.Dispose();
+    }
 
     /// <summary>
     /// Whether an exception means that the whole answer did not come. The caller's own cancellation is something else.
@@ -191,7 +247,10 @@ internal sealed class Transport : IDisposable
     private static async Task<Answer> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        if (response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.MultipleChoices)
+        if (
+            response.IsSuccessStatusCode
+            || response.StatusCode is HttpStatusCode.MultipleChoices or HttpStatusCode.NotModified
+        )
             return new(response, body, failure: null);
         var retryAfter = response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero;
         return new(

@@ -30,7 +30,8 @@ internal static class ChangeFeed
         for (var attempts = 1; ; attempts++)
         {
             var (stream, failure) = await transport.OpenAsync(
-                Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&from={Uri.EscapeDataString(cursor)}"),
+                Call.Harmless(HttpMethod.Get, cursor is null ? path : $"{path}&from={Uri.EscapeDataString(cursor)}")
+                    .Exact(keyspace.Format.IsExact),
                 cancellationToken
             );
             if (stream is null && !wasConnected && transport.Time.GetElapsedTime(began) >= transport.Timeout)

@@ -12,12 +12,15 @@ internal sealed class EventStream : IDisposable
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(15);
 
     private readonly EventParser _parser = new();
+    private readonly Transport _transport;
     private readonly HttpResponseMessage _response;
+    private readonly CancellationTokenRegistration _disposal;
     private readonly StreamReader _lines;
     private readonly CancellationTokenSource _silence;
     private readonly CancellationToken _cancellationToken;
 
     public EventStream(
+        Transport transport,
         Endpoints.Endpoint endpoint,
         HttpResponseMessage response,
         Stream body,
@@ -27,7 +30,10 @@ internal sealed class EventStream : IDisposable
         Endpoint = endpoint;
         _response = response;
         _lines = new StreamReader(body);
-        _silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _transport = transport;
+        // The reader may be busy with an event, and then no read is there to cancel.
+        _disposal = transport.Disposed.Register(response.Dispose);
+        _silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, transport.Disposed);
         _cancellationToken = cancellationToken;
     }
 
@@ -35,8 +41,10 @@ internal sealed class EventStream : IDisposable
     public Endpoints.Endpoint Endpoint { get; }
 
     /// <returns>The next event; null if the stream has ended or broken.</returns>
+    /// <exception cref="ObjectDisposedException">The client is disposed.</exception>
     public async Task<ServerEvent?> NextAsync()
     {
+        _transport.ThrowIfDisposed();
         try
         {
             _silence.CancelAfter(LongestSilence);
@@ -50,14 +58,17 @@ internal sealed class EventStream : IDisposable
 
             return null;
         }
-        catch (Exception exception) when (Transport.IsNoAnswer(exception, _cancellationToken))
+        catch (Exception exception)
+            when (exception is ObjectDisposedException || Transport.IsNoAnswer(exception, _cancellationToken))
         {
+            _transport.ThrowIfDisposed();
             return null;
         }
     }
 
     public void Dispose()
     {
+        _disposal.Dispose();
         _silence.Dispose();
         _lines.Dispose();
         _response.Dispose();

@@ -12,8 +12,20 @@ internal sealed record ProblemDocument(string? Code, string? Outcome, string? De
 /// <summary>The kind of a keyspace.</summary>
 internal sealed record KeyspaceDocument(string Family, string? Conflict);
 
+/// <summary>All keyspaces.</summary>
+internal sealed record KeyspaceList(List<ListedKeyspace> Keyspaces);
+
+/// <summary>One of all keyspaces.</summary>
+internal sealed record ListedKeyspace(string Name, string? Conflict, bool System);
+
 /// <summary>A page of a scan.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
+
+/// <summary>The keys that one request counted.</summary>
+internal sealed record CountPage(long Count, string? Cursor);
+
+/// <summary>The keys that one request deleted.</summary>
+internal sealed record DeletedPage(long Deleted, string? Cursor);
 
 /// <summary>A page of a history.</summary>
 internal sealed record HistoryPage(List<RowDocument> Versions, string? Cursor);
@@ -103,7 +115,10 @@ internal sealed record RowDocument
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(ProblemDocument))]
 [JsonSerializable(typeof(KeyspaceDocument))]
+[JsonSerializable(typeof(KeyspaceList))]
 [JsonSerializable(typeof(ScanPage))]
+[JsonSerializable(typeof(CountPage))]
+[JsonSerializable(typeof(DeletedPage))]
 [JsonSerializable(typeof(HistoryPage))]
 [JsonSerializable(typeof(OpenTransaction))]
 [JsonSerializable(typeof(TransactDocument))]

@@ -20,5 +20,22 @@ internal static class KeyspaceRequest
         return Encoding.UTF8.GetBytes(body.ToJsonString());
     }
 
+    /// <summary>The conflict policy of a kind; null for a strong keyspace.</summary>
+    public static string? PolicyOf(KeyspaceKind kind) =>
+        kind switch
+        {
+            KeyspaceKind.Strong => null,
+            KeyspaceKind.Siblings => "siblings",
+            KeyspaceKind.LastWriterWins => "lww",
+            KeyspaceKind.Counters => "crdt:counter",
+            KeyspaceKind.Sets => "crdt:orset",
+            KeyspaceKind.Maps => "crdt:lwwmap",
+            KeyspaceKind.Registers => "crdt:register",
+            _ => throw new ArgumentOutOfRangeException(nameof(kind)),
+        };
+
+    public static KeyspaceKind KindOf(string? policy) =>
+        Enum.GetValues<KeyspaceKind>().First(kind => PolicyOf(kind) == policy);
+
     private static JsonArray List(IEnumerable<string> names) => new([.. names.Select(name => JsonValue.Create(name))]);
 }

@@ -6,6 +6,11 @@ namespace GrainDb.Client.Wire;
 /// <summary>Turns the values of a keyspace into bytes, and back.</summary>
 internal abstract class ValueFormat<T>
 {
+    /// <summary>
+    /// Whether a value shows the white space of its JSON, so that reads must ask for the stored bytes.
+    /// </summary>
+    public virtual bool IsExact => false;
+
     /// <summary>Returns the value as bytes with their media type.</summary>
     public abstract Blob Write(T value);
 
@@ -15,6 +20,8 @@ internal abstract class ValueFormat<T>
 /// <summary>Values that are bytes already.</summary>
 internal sealed class BlobFormat : ValueFormat<Blob>
 {
+    public override bool IsExact => true;
+
     public override Blob Write(Blob value) => value;
 
     public override Blob Read(Blob stored) => stored;

@@ -119,7 +119,10 @@ public sealed class OneRequestTransaction
         );
         if (settles)
             options = await PresentSnapshot.NameAsync(_context, options, cancellationToken);
-        var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options);
+        var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options)
+        {
+            StampedWrite = _request is { StampsFirstWrite: true, Writes: [var first, ..] } ? first : null,
+        };
         var keys = new SharedReads(transaction, budget, cancellationToken);
         var checks = Task.WhenAll(
             _request.Checks.Select(check => keys.ReadAsync(check.Keyspace, check.Key, ReadPurpose.Check))

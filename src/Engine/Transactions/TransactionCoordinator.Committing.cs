@@ -172,6 +172,9 @@ public sealed partial class TransactionCoordinator
     /// <summary>The result of an earlier transaction for the same request; null if there is none.</summary>
     internal IdempotencyRecord? Repeated => _outcome.Repeated;
 
+    /// <summary>The write whose range stores the idempotency stamp; null for the one with the smallest key.</summary>
+    internal TransactWrite? StampedWrite { get; init; }
+
     /// <summary>
     /// Finds the outcome after the client was told that it is unknown. If the transaction has not committed by now, it
     /// is aborted.
@@ -214,6 +217,15 @@ public sealed partial class TransactionCoordinator
                 if (first is not { } known || string.CompareOrdinal(keyspace, known.Keyspace) < 0)
                     first = (keyspace, write.Key, range); // ascending within a keyspace
             }
+        }
+
+        if (StampedWrite is { } stamped)
+        {
+            var (routes, failure) = await FindAsync(stamped.Keyspace, budget, CancellationToken.None);
+            if (failure is not null)
+                return ([], failure);
+            var key = RoutingKey.Of(routes!.Keyspace.Partitioning, stamped.Write.Key);
+            first = (stamped.Keyspace, key, routes.Find(key.Span).Id);
         }
 
         if (_validates && _reads.IsOverfull)

@@ -14,4 +14,11 @@ public sealed class GrainDbException : Exception
     /// <summary>What failed.</summary>
     [Id(0)]
     public Failure Failure { get; }
+
+    /// <summary>
+    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. The outcome is about the batch
+    /// after them. Zero after other methods.
+    /// </summary>
+    [Id(1)]
+    public long Stored { get; internal set; }
 }

@@ -128,6 +128,13 @@ public sealed record TransactRequest
     /// <inheritdoc cref="TransactionOptions.Owner"/>
     [Id(6)]
     public string? Owner { get; init; }
+
+    /// <summary>
+    /// Whether the range of the first write stores <see cref="Idempotency"/>, so that a repetition need only have the
+    /// same first write. Else it is the range of the smallest key. Only the coordinator reads this.
+    /// </summary>
+    [Id(7)]
+    public bool StampsFirstWrite { get; init; }
 }
 
 /// <summary>

@@ -68,7 +68,9 @@ public static class ProcessTelemetry
     {
         settings.Apply(exporter, signal);
         exporter.HttpClientFactory = () =>
-            new HttpClient(new SocketsHttpHandler { SslOptions = OutgoingTls.Options })
+            new HttpClient(
+                new SocketsHttpHandler { SslOptions = OutgoingTls.Options, Proxy = new Client.Http.EnvironmentProxy() }
+            )
             {
                 Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds),
             };

@@ -110,7 +110,7 @@ public sealed class JsonValuesTests
         JsonDocument.Parse(Serialize(contentType, value)).RootElement;
 
     private static byte[] Serialize(string contentType, byte[] value) =>
-        Serialize(writer => JsonValues.WriteValue(writer, contentType, value));
+        Serialize(writer => JsonValues.WriteValue(writer, contentType, value, exact: false));
 
     private static byte[] Serialize(Action<Utf8JsonWriter> write)
     {

@@ -17,7 +17,8 @@ internal static class EventualAnswers
         HttpContext context,
         EventualReadResult result,
         EventualContent content,
-        ReadPrecondition? precondition
+        ReadPrecondition? precondition,
+        bool exact
     )
     {
         if (content.Values is [] or [_])
@@ -45,7 +46,7 @@ internal static class EventualAnswers
         writer.Json.WriteStartArray("siblings"u8);
         foreach (var value in content.Values)
         {
-            WriteSibling(writer.Json, value);
+            WriteSibling(writer.Json, value, exact);
             await writer.PaceAsync();
         }
 
@@ -60,30 +61,35 @@ internal static class EventualAnswers
         content.Values.Count > 1 ? StatusCodes.Status300MultipleChoices : StatusCodes.Status200OK;
 
     /// <summary>Writes the members of a read's result in a batch, after its status.</summary>
-    public static void WriteMembers(Utf8JsonWriter writer, EventualContent content, ReadOnlyMemory<byte> context)
+    public static void WriteMembers(
+        Utf8JsonWriter writer,
+        EventualContent content,
+        ReadOnlyMemory<byte> context,
+        bool exact
+    )
     {
         if (content.Values is [var single])
         {
             writer.WriteString("version"u8, single.Version.ToString());
             JsonValues.WriteExpiry(writer, single.ExpiresAt);
             writer.WriteString("contentType"u8, MediaType.ToServe(single.ContentType));
-            JsonValues.WriteValue(writer, single.ContentType, single.Value.Span);
+            JsonValues.WriteValue(writer, single.ContentType, single.Value.Span, exact);
         }
         else
         {
             writer.WriteStartArray("siblings"u8);
             foreach (var value in content.Values)
-                WriteSibling(writer, value);
+                WriteSibling(writer, value, exact);
             writer.WriteEndArray();
         }
 
         writer.WriteString("context"u8, ContextText.Format(context));
     }
 
-    private static void WriteSibling(Utf8JsonWriter writer, EventualValue value)
+    private static void WriteSibling(Utf8JsonWriter writer, EventualValue value, bool exact)
     {
         writer.WriteStartObject();
-        JsonValues.WriteValue(writer, value.ContentType, value.Value.Span);
+        JsonValues.WriteValue(writer, value.ContentType, value.Value.Span, exact);
         writer.WriteString("contentType"u8, MediaType.ToServe(value.ContentType));
         writer.WriteString("version"u8, value.Version.ToString());
         JsonValues.WriteExpiry(writer, value.ExpiresAt);

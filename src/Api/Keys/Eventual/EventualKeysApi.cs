@@ -81,6 +81,7 @@ internal sealed class EventualKeysApi(
         var request = EventualRequest.Of(context, address, keyspace, states, write: false);
         request.RequireValues();
         var explain = request.Explain;
+        var exact = ExactValues.AreAsked(context, request.Query);
         var precondition = EntityTags.ReadPrecondition(context.Request.Headers);
         if (explain && (precondition is not null || HttpMethods.IsHead(context.Request.Method)))
             throw BadInput.Request("Only GET without If-Match and If-None-Match supports explain=true.");
@@ -97,7 +98,7 @@ internal sealed class EventualKeysApi(
             return result.Failure;
         var content = states.Read(keyspace.Conflict, result.State, result.Now);
         if (!explain)
-            return await EventualAnswers.WriteAsync(context, result, content, precondition);
+            return await EventualAnswers.WriteAsync(context, result, content, precondition, exact);
         await context.Response.WriteAsJsonAsync(
             EventualReadExplanation.Of(request, result, content),
             context.RequestAborted

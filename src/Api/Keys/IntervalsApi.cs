@@ -1,0 +1,150 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+using GrainDb.Api.Access;
+using GrainDb.Api.Idempotency;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace GrainDb.Api.Keys;
+
+/// <summary>The keys that one request counted.</summary>
+public sealed record KeyCount(
+    long Count,
+    [property: Description("The snapshot of all requests of this count.")] string ReadTimestamp
+)
+{
+    [Description("Send it as ?cursor= with the same query, and add the counts; absent when all keys are counted.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Cursor { get; init; }
+}
+
+/// <summary>The keys that one request deleted.</summary>
+public sealed record DeletedKeys(long Deleted)
+{
+    [Description("Send it as ?cursor= with the same query to delete more; absent at the end of the interval.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Cursor { get; init; }
+}
+
+/// <summary>Counts and deletes the keys between a scan's bounds.</summary>
+internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore transactions, TimeProvider time)
+{
+    public const int MaxCountedKeys = 100_000;
+    public const string AllParameter = "all";
+
+    private static readonly string[] CountParameters =
+    [
+        .. ScanQueries.Bounds,
+        ScanQueries.CursorParameter,
+        KeysApi.AsOfParameter,
+        Consistency.Parameter,
+    ];
+
+    private static readonly string[] DeleteParameters =
+    [
+        .. ScanQueries.Bounds,
+        ScanQueries.CursorParameter,
+        AllParameter,
+    ];
+
+    private readonly RangeDeletion _deletion = new(store, transactions);
+
+    public async ValueTask<Failure?> CountAsync(HttpContext context)
+    {
+        var request = Read(context, write: false, CountParameters);
+        var query = ReadInterval(request, AsOf.Parse(request.Query.Text(KeysApi.AsOfParameter), time));
+        var caller = Caller.Of(context);
+        caller?.Require(request.Keyspace, query);
+        var hash = ScanCursor.Hash(request.Keyspace, query);
+        if (request.Query.Text(ScanQueries.CursorParameter) is { } text)
+        {
+            var cursor = ScanCursor.Parse(SealedCursor.Open(caller, text), hash);
+            query = query with { AsOf = cursor.ReadTimestamp, ResumeKey = cursor.ResumeKey };
+        }
+
+        using var deadline = Deadline.Start(context, request.Timeout);
+        var count = 0;
+        // In a hash-partitioned keyspace a page can be empty, so the time bounds the work too.
+        do
+        {
+            query = query with { Limit = Math.Min(KeyLimits.MaxScanLimit, MaxCountedKeys - count) };
+            var page = await store.ScanAsync(
+                request.Keyspace,
+                query,
+                request.Consistency,
+                deadline.Left,
+                context.RequestAborted
+            );
+            if (page.Failure is not null)
+                return GoneCursor.Of(page.Failure, request.Keyspace, continues: query.ResumeKey is not null);
+            count += page.Items.Count;
+            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+        } while (query.ResumeKey is not null && count < MaxCountedKeys && deadline.Left > request.Timeout / 2);
+
+        KeyHeaders.SetSnapshot(context.Response.Headers, query.AsOf, servedBy: null, request.Session);
+        await context.Response.WriteAsJsonAsync(
+            new KeyCount(count, query.AsOf.ToString()) { Cursor = Cursor(caller, hash, query.AsOf, query.ResumeKey) },
+            context.RequestAborted
+        );
+        return null;
+    }
+
+    public async ValueTask<Failure?> DeleteAsync(HttpContext context)
+    {
+        TransactionRequest.RefuseConsistency(context.Request.Headers);
+        var request = Read(context, write: true, DeleteParameters);
+        var query = ReadInterval(request, Timestamp.Zero);
+        if (!request.Query.Flag(AllParameter) && RangeDeletion.IsEverything(query))
+            throw BadInput.Request(
+                $"This would delete all keys of the keyspace. Name a prefix or bounds, or send {AllParameter}=true."
+            );
+        var caller = Caller.Of(context);
+        caller?.Require(request.Keyspace, query);
+        caller?.Require(request.Keyspace, query.Start.Span, write: true);
+
+        // Each step reads the present, so a long deletion does not outlive the retention.
+        var hash = ScanCursor.Hash($"delete/{request.Keyspace}", query);
+        if (
+            request.Query.Text(ScanQueries.CursorParameter) is { } text
+            && ScanCursor.Parse(SealedCursor.Open(caller, text), hash).ResumeKey is { Length: > 0 } resume
+        )
+            query = query with { ResumeKey = resume };
+
+        var page = await _deletion.StepAsync(
+            request.Keyspace,
+            query,
+            RequestHash.Stamp(request.IdempotencyKey, "POST /v1/delete", $"{hash:x16}", query.ResumeKey),
+            asked => caller?.Sign(asked) ?? asked,
+            request.Timeout,
+            context.RequestAborted
+        );
+        KeyHeaders.SetCommitted(context.Response.Headers, page.Timestamp, page.IsRepeated, request.Session);
+        await context.Response.WriteAsJsonAsync(
+            new DeletedKeys(page.Deleted) { Cursor = Cursor(caller, hash, page.Timestamp, page.ResumeKey) },
+            context.RequestAborted
+        );
+        return null;
+    }
+
+    private static KeyRequest Read(HttpContext context, bool write, string[] known)
+    {
+        var keyspace = KeyAddress.CheckKeyspace((string)context.GetRouteValue("keyspace")!);
+        if (write)
+            KeyAddress.RefuseSystem(keyspace);
+        var address = new KeyAddress(keyspace, Key: null, QueryParameters.Read(context, known), TransactionId.None);
+        return KeyRequest.Of(context, address, write);
+    }
+
+    private static ScanQuery ReadInterval(KeyRequest request, Timestamp asOf) =>
+        ScanQueries.Read(request.Query, asOf) with
+        {
+            KeysOnly = true,
+        };
+
+    private static string? Cursor(Caller? caller, ulong hash, Timestamp snapshot, byte[]? resume) =>
+        resume is null ? null : SealedCursor.Seal(caller, new ScanCursor(hash, snapshot, resume).Format());
+}

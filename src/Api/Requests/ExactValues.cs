@@ -1,0 +1,26 @@
+using GrainDb.Interfaces.Errors;
+using Microsoft.AspNetCore.Http;
+
+namespace GrainDb.Api.Requests;
+
+/// <summary>
+/// Whether an answer gives JSON values as text, byte for byte. Nodes of earlier versions refuse the parameter on most
+/// routes and ignore the header, so clients that meet both versions send the header.
+/// </summary>
+internal static class ExactValues
+{
+    public const string Parameter = "exact";
+    public const string Header = "GrainDb-Exact";
+
+    /// <exception cref="GrainDbException">The parameter or the header is neither true nor false.</exception>
+    public static bool AreAsked(HttpContext context, QueryParameters query) =>
+        query.Flag(Parameter)
+        | Headers.Single(context.Request.Headers, Header) switch
+        {
+            null or "false" => false,
+            "true" => true,
+            var other => throw BadInput.Request(
+                $"The header {Header} is '{QueryParameters.Shorten(other)}'; it must be true or false."
+            ),
+        };
+}

@@ -1,0 +1,33 @@
+using System.CommandLine;
+using System.Globalization;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Data;
+
+internal sealed class CountVerb : KeyspaceVerb
+{
+    private readonly Argument<string?> _prefix = PrefixArgument();
+    private readonly Option<string> _asOf = AsOfOption();
+
+    public CountVerb()
+        : base(
+            "count",
+            """
+            Count the keys of a strong keyspace, in one snapshot.
+            Example: graindb count orders/
+            """
+        )
+    {
+        Add(_prefix);
+        Add(_asOf);
+    }
+
+    protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
+    {
+        var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
+        var count = await Keyspace(context).CountAsync(range, context.Get(_asOf), cancellationToken);
+        context.Output.Result(new { count }, count.ToString(CultureInfo.InvariantCulture));
+        return ExitCode.Success;
+    }
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using GrainDb.Cli.Running;
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Data;
+
+/// <summary>The part of <c>delete</c> that deletes many keys.</summary>
+internal sealed class PrefixDeletion
+{
+    private readonly Option<string> _prefix = OptionTypes.Text(
+        "--prefix",
+        "PREFIX",
+        "In place of KEY: all keys that begin with this. Not atomic: after a failure, run it again."
+    );
+    private readonly Option<bool> _all = OptionTypes.Flag("--all", "In place of KEY: all keys of the keyspace.");
+    private readonly Option<bool> _dryRun = OptionTypes.Flag(
+        "--dry-run",
+        "With --prefix or --all: only count the keys."
+    );
+
+    public PrefixDeletion(Command verb)
+    {
+        verb.Add(_prefix);
+        verb.Add(_all);
+        verb.Add(_dryRun);
+    }
+
+    /// <summary>Returns the keys that the command line names; null if it names one key.</summary>
+    /// <param name="context">The command line.</param>
+    /// <param name="hasKey">Whether it has a KEY.</param>
+    /// <param name="toKey">Reads the prefix.</param>
+    public KeyRange? ReadRange(VerbContext context, bool hasKey, Func<string, Key> toKey) =>
+        (hasKey, context.Get(_prefix), context.Get(_all)) switch
+        {
+            (true, null, false) => context.Get(_dryRun)
+                ? throw new VerbException("--dry-run needs --prefix or --all.")
+                : null,
+            (false, null or "", true) => KeyRange.All,
+            (false, "", false) => throw new VerbException("--prefix is empty. To delete all keys, add --all."),
+            (false, { } prefix, false) => KeyRange.Prefix(toKey(prefix)),
+            _ => throw new VerbException("Give one of KEY, --prefix and --all."),
+        };
+
+    public async Task RunAsync(
+        VerbContext context,
+        Keyspace<Blob> keyspace,
+        KeyRange range,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Get(_dryRun))
+        {
+            var count = await keyspace.CountAsync(range, cancellationToken);
+            context.Output.Result(new { deleted = 0, wouldDelete = count }, $"Would delete {Keys(count)}.");
+            return;
+        }
+
+        long deleted = 0;
+        try
+        {
+            using var progress = context.Output.Progress();
+            await keyspace.DeleteRangeAsync(
+                range,
+                soFar => progress.Show($"{Keys(deleted = soFar)} deleted"),
+                cancellationToken
+            );
+        }
+        catch (Exception exception) when (deleted > 0 && exception is GrainDbException or OperationCanceledException)
+        {
+            context.Output.Note($"Deleted at least {Keys(deleted)}. Run it again to delete the rest.");
+            throw;
+        }
+
+        context.Output.Result(new { deleted }, $"Deleted {Keys(deleted)}.");
+    }
+
+    private static string Keys(long count) => count == 1 ? "1 key" : $"{count} keys";
+}

@@ -1,0 +1,201 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Client.Http;
+using GrainDb.Client.Wire;
+
+namespace GrainDb.Client;
+
+// The methods that work on many keys at once.
+public sealed partial class Keyspace<T>
+{
+    private const int KeysPerPage = 5000;
+
+    /// <summary>Reads keys from one snapshot, at their leaders.</summary>
+    /// <param name="keys">At most 1 000.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>An entry for each key, in their order; null for a key that does not exist.</returns>
+    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
+    public async Task<IReadOnlyList<Entry<T>?>> GetManyAsync(
+        IReadOnlyList<Key> keys,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        if (keys.Count == 0)
+            return [];
+        var request = new TransactionRequest();
+        foreach (var key in keys)
+            request.Read(this, key);
+        var result = await request.SendAsync(_transport, cancellationToken);
+        return [.. keys.Select(key => result.Get(this, key))];
+    }
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
+    /// <summary>
+    /// Stores any number of rows, one batch after the other. The last row of a key wins. <b>The whole is not
+    /// atomic.</b>
+    /// </summary>
+    /// <param name="rows">Keys with their values. It holds at most 1 000 of them, or 1 MiB, at a time.</param>
+    /// <param name="ttl">Each key disappears this long after its write; null for never.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>The number of rows.</returns>
+    /// <exception cref="GrainDbException">
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain.
+    /// </exception>
+    public async Task<long> PutManyAsync(
+        IAsyncEnumerable<(Key Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        var batch = new RowBatch<Key, Blob>();
+        long stored = 0;
+        try
+        {
+            await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
+            {
+                var blob = Format.Write(value);
+                var bytes = key.Bytes.Length + blob.Bytes.Length;
+                if (batch.IsFullFor(bytes))
+                    stored += await StoreAsync(batch, ttl, cancellationToken);
+                // The source may use its buffers again for the next row.
+                batch.Add(new Key(key.Bytes.ToArray()), blob with { Bytes = blob.Bytes.ToArray() }, bytes);
+            }
+
+            return batch.Count == 0 ? stored : stored + await StoreAsync(batch, ttl, cancellationToken);
+        }
+        catch (GrainDbException exception)
+        {
+            exception.Stored = stored;
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{Key, T}}, TimeSpan?, CancellationToken)"/>
+    public Task<long> PutManyAsync(
+        IEnumerable<(Key Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        return PutManyAsync(rows.ToAsyncEnumerable(), ttl, cancellationToken);
+    }
+#pragma warning restore RS0026
+
+    /// <summary>Reads one page of keys in their order. All pages show one snapshot.</summary>
+    /// <param name="range">Which keys; the same for all pages.</param>
+    /// <param name="limit">Most entries of this page, 1 to 10 000.</param>
+    /// <param name="cursor">The <see cref="Page{T}.Cursor"/> of the previous page; null for the first.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>snapshot_too_old</c> if the cursor is older than the keyspace's retention.
+    /// </exception>
+    /// <exception cref="ValueFormatException">A value is no <typeparamref name="T"/>.</exception>
+    public async Task<Page<T>> ScanPageAsync(
+        KeyRange range,
+        int limit,
+        string? cursor = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        var query = range.ToQuery(limit) + (Format.IsExact ? "&exact=true" : "");
+        var page = await ReadPageAsync(query, cursor, cancellationToken);
+        return new([.. page.Items.Select(row => row.ToEntry(row.ReadKey(), Format))], page.Cursor, page.ReadTimestamp);
+    }
+
+    /// <summary>Reads keys in their order, without their values, from one snapshot.</summary>
+    /// <param name="range">Which keys.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    public async IAsyncEnumerable<Key> ScanKeysAsync(
+        KeyRange range,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        string? cursor = null;
+        do
+        {
+            var page = await ReadPageAsync($"{range.ToQuery(KeysPerPage)}&keysOnly=true", cursor, cancellationToken);
+            foreach (var row in page.Items)
+                yield return row.ReadKey();
+            cursor = page.Cursor;
+        } while (cursor is not null);
+    }
+
+    /// <summary>
+    /// Counts keys in one snapshot. The database reads each of them, so the time grows with their number.
+    /// </summary>
+    /// <param name="range">Which keys.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public Task<long> CountAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        CountAsync(range, asOf: null, cancellationToken);
+
+    /// <summary>
+    /// Deletes keys, 1 000 in each transaction. <b>The whole is not atomic</b>: after a failure, call it again. A key
+    /// that is written meanwhile may stay.
+    /// </summary>
+    /// <param name="range">
+    /// Which keys. Only <see cref="KeyRange.All"/> deletes all of them; the database refuses an empty prefix.
+    /// </param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>How many keys it deleted.</returns>
+    /// <exception cref="GrainDbException">
+    /// A step failed. The outcome is that of this step; keys of earlier steps are gone.
+    /// </exception>
+    public Task<long> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        DeleteRangeAsync(range, progress: null, cancellationToken);
+
+    internal async Task<long> CountAsync(KeyRange range, string? asOf, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        var path = Call.WithQuery($"/v1/count/{Uri.EscapeDataString(Name)}", range.Bounds);
+        path = Call.WithQuery(path, asOf is null ? "" : $"asOf={Uri.EscapeDataString(asOf)}");
+        var (count, cursor) = (0L, default(string));
+        do
+        {
+            var call = Read(Call.WithCursor(path, cursor)).Named("count", Name);
+            var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.CountPage);
+            (count, cursor) = (count + page.Count, page.Cursor);
+        } while (cursor is not null);
+        return count;
+    }
+
+    internal async Task<long> DeleteRangeAsync(
+        KeyRange range,
+        Action<long>? progress,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        var path = $"/v1/delete/{Uri.EscapeDataString(Name)}?{(range.IsAll ? "all=true" : range.Bounds)}";
+        var (deleted, cursor) = (0L, default(string));
+        do
+        {
+            var call = Call.Write(HttpMethod.Post, Call.WithCursor(path, cursor), session: _session)
+                .Named("delete_range", Name);
+            var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
+            (deleted, cursor) = (deleted + page.Deleted, page.Cursor);
+            progress?.Invoke(deleted);
+        } while (cursor is not null);
+        return deleted;
+    }
+
+    private async Task<ScanPage> ReadPageAsync(string query, string? cursor, CancellationToken cancellationToken)
+    {
+        var call = Read(Call.WithCursor($"/v1/kv/{Uri.EscapeDataString(Name)}{query}", cursor)).Named("scan", Name);
+        return (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
+    }
+
+    /// <returns>The number of rows that the batch had.</returns>
+    private async Task<int> StoreAsync(RowBatch<Key, Blob> batch, TimeSpan? ttl, CancellationToken cancellationToken)
+    {
+        var (request, count) = (new TransactionRequest(), batch.Count);
+        foreach (var (key, blob) in batch.Rows)
+            request.PutBytes(this, key, blob, ttl);
+        await request.SendAsync(_transport, cancellationToken);
+        batch.Clear();
+        return count;
+    }
+}

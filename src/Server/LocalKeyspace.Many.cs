@@ -1,0 +1,210 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Api.Keys;
+using GrainDb.Client;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using GrainDbException = GrainDb.Interfaces.Errors.GrainDbException;
+
+namespace GrainDb.Server;
+
+// The methods that work on many keys at once.
+public sealed partial class LocalKeyspace<T>
+{
+    /// <summary>
+    /// Reads at most 1 000 keys from one snapshot. Returns an entry for each, in their order; null for a key that does
+    /// not exist.
+    /// </summary>
+    public async Task<IReadOnlyList<LocalEntry<T>?>> GetManyAsync(
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        if (keys.Count == 0)
+            return [];
+        var reads = keys.Select(key => new TransactRead(Name, KeyText.Encode(key), IsScan: false, End: null, Limit: 0));
+        var result = await TransactAsync(new() { Reads = [.. reads] }, cancellationToken);
+        return [.. result.Reads.Select(read => read.Item is { } row ? Format.Read(row) : null)];
+    }
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
+    /// <summary>
+    /// Stores any number of rows, one batch after the other, and returns their number. The last row of a key wins.
+    /// <b>The whole is not atomic.</b>
+    /// </summary>
+    /// <exception cref="GrainDbException">
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain.
+    /// </exception>
+    public async Task<long> PutManyAsync(
+        IAsyncEnumerable<(string Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        var batch = new RowBatch<string, KeyWrite>();
+        long stored = 0;
+        try
+        {
+            await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
+            {
+                var write = Format.Put(key, value, ttl);
+                var bytes = write.Key.Length + write.Value.Length;
+                if (batch.IsFullFor(bytes))
+                    stored += await StoreAsync(batch, cancellationToken);
+                batch.Add(key, write, bytes);
+            }
+
+            return batch.Count == 0 ? stored : stored + await StoreAsync(batch, cancellationToken);
+        }
+        catch (GrainDbException exception)
+        {
+            exception.Stored = stored;
+            throw;
+        }
+    }
+
+    /// <inheritdoc cref="PutManyAsync(IAsyncEnumerable{ValueTuple{string, T}}, TimeSpan?, CancellationToken)"/>
+    public Task<long> PutManyAsync(
+        IEnumerable<(string Key, T Value)> rows,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(rows);
+        return PutManyAsync(rows.ToAsyncEnumerable(), ttl, cancellationToken);
+    }
+#pragma warning restore RS0026
+
+    /// <summary>Reads one page of keys in their order. All pages show one snapshot.</summary>
+    /// <param name="range">Which keys; the same for all pages.</param>
+    /// <param name="limit">Most entries of this page, 1 to 10 000.</param>
+    /// <param name="cursor">The <see cref="LocalPage{T}.Cursor"/> of the previous page; null for the first.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>snapshot_too_old</c> if the cursor is older than the keyspace's retention.
+    /// </exception>
+    public async Task<LocalPage<T>> ScanPageAsync(
+        LocalKeyRange range,
+        int limit,
+        string? cursor = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        if (limit is < 1 or > KeyLimits.MaxScanLimit)
+            throw Invalid($"the limit is {limit}; it must be from 1 to {KeyLimits.MaxScanLimit}");
+        var query = range.Query with { Limit = limit };
+        var hash = ScanCursor.Hash(Name, query);
+        if (cursor is not null && ScanCursor.Parse(cursor, hash) is var position)
+            query = query with { AsOf = position.ReadTimestamp, ResumeKey = position.ResumeKey };
+        var page = await ReadPageAsync(query, cancellationToken);
+        var next = page.ResumeKey is { } resume ? new ScanCursor(hash, page.ReadTimestamp, resume).Format() : null;
+        return new([.. page.Items.Select(Format.Read)], next, page.ReadTimestamp);
+    }
+
+    /// <summary>Reads keys in their order, without their values, from one snapshot.</summary>
+    public async IAsyncEnumerable<string> ScanKeysAsync(
+        LocalKeyRange range,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
+    {
+        await foreach (var page in ReadPagesAsync(KeysOf(range), cancellationToken))
+        {
+            foreach (var row in page.Items)
+                yield return KeyText.Decode(row.Key);
+        }
+    }
+
+    /// <summary>
+    /// Counts keys in one snapshot. The database reads each of them, so the time grows with their number.
+    /// </summary>
+    public async Task<long> CountAsync(LocalKeyRange range, CancellationToken cancellationToken = default)
+    {
+        long count = 0;
+        await foreach (var page in ReadPagesAsync(KeysOf(range), cancellationToken))
+            count += page.Items.Count;
+        return count;
+    }
+
+    /// <summary>
+    /// Deletes keys, 1 000 in each transaction, and returns their number. <b>The whole is not atomic</b>: after a
+    /// failure, call it again. A key that is written meanwhile may stay. Only <see cref="LocalKeyRange.All"/> deletes
+    /// all keys; an empty prefix is refused.
+    /// </summary>
+    public async Task<long> DeleteRangeAsync(LocalKeyRange range, CancellationToken cancellationToken = default)
+    {
+        var query = KeysOf(range);
+        if (!range.IsAll && RangeDeletion.IsEverything(query))
+            throw Invalid("this would delete all keys of the keyspace; name a prefix or bounds, or LocalKeyRange.All");
+        KeyAddress.RefuseSystem(Name);
+        var deletion = new RangeDeletion(_node.Keys, _node.Transactions);
+        long deleted = 0;
+        do
+        {
+            var page = await _node.RunAsync(
+                async () =>
+                    await deletion.StepAsync(
+                        Name,
+                        query,
+                        stamp: null,
+                        asked => asked,
+                        _node.Timeout,
+                        cancellationToken
+                    ),
+                cancellationToken
+            );
+            deleted += page.Deleted;
+            query = query with { ResumeKey = page.ResumeKey };
+        } while (query.ResumeKey is not null);
+        return deleted;
+    }
+
+    private static GrainDbException Invalid(string why) => new(Failure.NotApplied(ErrorCode.InvalidRequest, why));
+
+    private static ScanQuery KeysOf(LocalKeyRange range)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return range.Query with { Limit = KeyLimits.MaxScanLimit, KeysOnly = true };
+    }
+
+    private async IAsyncEnumerable<ScanResult> ReadPagesAsync(
+        ScanQuery query,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        do
+        {
+            var page = await ReadPageAsync(query, cancellationToken);
+            yield return page;
+            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+        } while (query.ResumeKey is not null);
+    }
+
+    private async Task<ScanResult> ReadPageAsync(ScanQuery query, CancellationToken cancellationToken) =>
+        NodeAccess.Require(
+            await _node.RunAsync(
+                () => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken),
+                cancellationToken
+            )
+        );
+
+    private async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken) =>
+        NodeAccess.Require(
+            await _node.RunAsync(
+                () => _node.Transactions.TransactAsync(request, _node.Timeout, cancellationToken),
+                cancellationToken
+            )
+        );
+
+    /// <returns>The number of rows that the batch had.</returns>
+    private async Task<int> StoreAsync(RowBatch<string, KeyWrite> batch, CancellationToken cancellationToken)
+    {
+        var count = batch.Count;
+        var writes = batch.Rows.Values.Select(write => new TransactWrite(Name, write, Increment: null));
+        await TransactAsync(new() { Writes = [.. writes] }, cancellationToken);
+        batch.Clear();
+        return count;
+    }
+}

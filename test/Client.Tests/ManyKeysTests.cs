@@ -1,0 +1,142 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Client.Http;
+
+namespace GrainDb.Client.Tests;
+
+public sealed class ManyKeysTests(ClusterFixture fixture)
+{
+    private readonly Keyspace<long> _numbers = fixture.Client.Keyspace("default", ShopJson.Default.Int64);
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task More_rows_than_a_batch_are_stored_counted_paged_and_deleted()
+    {
+        var range = KeyRange.Prefix("many/");
+        await _numbers.PutAsync("many0", 1, cancellationToken: Ending);
+
+        Assert.Equal(2101, await _numbers.PutManyAsync([.. Rows("many/", 2100), ("many/2099", -1)], null, Ending));
+
+        Assert.Equal(2100, await _numbers.CountAsync(range, Ending));
+        Assert.Equal(
+            [7, null, -1, 7],
+            (await _numbers.GetManyAsync(["many/0007", "many/none", "many/2099", "many/0007"], Ending)).Select(entry =>
+                entry?.Value
+            )
+        );
+        Assert.Equal(new Key("many/2099"), await _numbers.ScanKeysAsync(range.Reversed(), Ending).FirstAsync(Ending));
+        var first = await _numbers.ScanPageAsync(range, 2, cancellationToken: Ending);
+
+        Assert.Equal(2100, await _numbers.DeleteRangeAsync(range, Ending));
+
+        Assert.Equal(0, await _numbers.CountAsync(range, Ending));
+        Assert.True(await _numbers.ExistsAsync("many0", Ending));
+        Assert.False(await _numbers.ExistsAsync("many/0000", Ending));
+        using var other = new GrainDbClient(ClusterFixture.OptionsFor(fixture.Cluster));
+        var second = await other.Keyspace<long>("default").ScanPageAsync(range, 3, first.Cursor, Ending);
+        Assert.Equal([0, 1, 2, 3, 4], first.Items.Concat(second.Items).Select(entry => entry.Value));
+        Assert.Equal(first.ReadTimestamp, second.ReadTimestamp);
+    }
+
+    [Fact]
+    public async Task A_failed_batch_says_how_many_rows_are_stored()
+    {
+        var texts = fixture.Client.Keyspace("default");
+        (Key, Blob)[] rows = [("partly/1", "a"), ("partly/2", "b"), ("partly/3", new byte[2 << 20]), ("partly/4", "d")];
+
+        var failure = await Assert.ThrowsAsync<GrainDbException>(() => texts.PutManyAsync(rows, null, Ending));
+
+        Assert.Equal(("value_too_large", 2), (failure.Code, failure.Stored));
+        Assert.Equal(2, await texts.CountAsync(KeyRange.Prefix("partly/"), Ending));
+    }
+
+    [Fact]
+    public async Task Only_All_deletes_all_keys_and_a_deleted_keyspace_is_no_longer_listed()
+    {
+        await fixture.Client.CreateKeyspaceAsync("doomed", cancellationToken: Ending);
+        var doomed = fixture.Client.Keyspace<long>("doomed");
+        await doomed.PutManyAsync([.. Rows("", 3), (new Key(new byte[1]), 0)], null, Ending);
+
+        foreach (var mistake in new[] { KeyRange.Prefix(""), KeyRange.Between("", null) })
+        {
+            var refused = await Assert.ThrowsAsync<GrainDbException>(() => doomed.DeleteRangeAsync(mistake, Ending));
+            Assert.Equal(("invalid_request", Outcome.NotApplied), (refused.Code, refused.Outcome));
+        }
+
+        Assert.Equal(1, await doomed.DeleteRangeAsync(KeyRange.Between("0001", "0002"), Ending));
+        Assert.Equal(3, await doomed.DeleteRangeAsync(KeyRange.All, Ending));
+        var listed = await fixture.Client.ListKeyspacesAsync(Ending);
+        Assert.Contains(new KeyspaceInfo("doomed", KeyspaceKind.Strong, IsSystem: false), listed);
+        Assert.Contains(new KeyspaceInfo("hits", KeyspaceKind.Counters, IsSystem: false), listed);
+
+        await fixture.Client.DeleteKeyspaceAsync("doomed", Ending);
+
+        Assert.DoesNotContain(await fixture.Client.ListKeyspacesAsync(Ending), each => each.Name == "doomed");
+        var missing = await Assert.ThrowsAsync<GrainDbException>(() => doomed.ExistsAsync("key", Ending));
+        Assert.Equal("keyspace_not_found", missing.Code);
+    }
+
+    [Theory]
+    [InlineData("by-range", """{"partitioning":"range","splitKeys":["k/0500","k/1050"]}""")]
+    [InlineData("by-hash", """{"partitioning":"hash","partitions":4}""")]
+    public async Task A_repeated_deletion_deletes_nothing_more_although_it_finds_keys_of_other_ranges(
+        string name,
+        string settings
+    )
+    {
+        var http = fixture.Cluster.Nodes[0].Http;
+        using var body = new StringContent(settings, Encoding.UTF8, "application/json");
+        using var created = await http.PutAsync(new Uri($"/v1/keyspaces/{name}", UriKind.Relative), body, Ending);
+        Assert.Equal(HttpStatusCode.Created, created.StatusCode);
+        var keyspace = fixture.Client.Keyspace<long>(name);
+        await keyspace.PutManyAsync([.. Rows("k/", 1100), ("other", 1)], null, Ending);
+
+        var first = await DeleteAsync("first", cursor: null);
+        var again = await DeleteAsync("first", cursor: null);
+
+        Assert.InRange(first.Deleted, 1, 1000);
+        Assert.Equal((first.Deleted, false, true), (again.Deleted, first.IsReplay, again.IsReplay));
+        Assert.Equal(1100 - first.Deleted, await keyspace.CountAsync(KeyRange.Prefix("k/"), Ending));
+        var last = await DeleteAsync("last", again.Cursor);
+        Assert.Equal((1100 - first.Deleted, null), (last.Deleted, last.Cursor));
+        Assert.Equal((last.Deleted, null, true), await DeleteAsync("last", again.Cursor));
+        Assert.Equal(1, await keyspace.CountAsync(KeyRange.All, Ending));
+
+        async Task<(int Deleted, string? Cursor, bool IsReplay)> DeleteAsync(string key, string? cursor)
+        {
+            using var request = new HttpRequestMessage(
+                HttpMethod.Post,
+                Call.WithCursor($"/v1/delete/{name}?prefix=k/", cursor)
+            );
+            request.Headers.Add("Idempotency-Key", key);
+            using var response = await http.SendAsync(request, Ending);
+            var answer = JsonElement.Parse(await response.Content.ReadAsStringAsync(Ending));
+            Assert.True(response.IsSuccessStatusCode, answer.ToString());
+            return (
+                answer.GetProperty("deleted").GetInt32(),
+                answer.TryGetProperty("cursor", out var next) ? next.GetString() : null,
+                response.Headers.Contains("GrainDb-Idempotent-Replay")
+            );
+        }
+    }
+
+    [LongFact]
+    public async Task A_count_of_more_keys_than_one_request_counts_adds_its_pages()
+    {
+        await _numbers.PutManyAsync(Rows("counted/", 100_001), null, Ending);
+
+        var page = JsonElement.Parse(
+            await fixture
+                .Cluster.Nodes[0]
+                .Http.GetStringAsync(new Uri("/v1/count/default?prefix=counted/", UriKind.Relative), Ending)
+        );
+
+        Assert.Equal((100_000, true), (page.GetProperty("count").GetInt32(), page.TryGetProperty("cursor", out _)));
+        Assert.Equal(100_001, await _numbers.CountAsync(KeyRange.Prefix("counted/"), Ending));
+    }
+
+    private static IEnumerable<(Key, long)> Rows(string prefix, int count) =>
+        Enumerable.Range(0, count).Select(i => (new Key($"{prefix}{i:0000}"), (long)i));
+}
