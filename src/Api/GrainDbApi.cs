@@ -11,6 +11,7 @@ using GrainDb.Api.Errors;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Keys.Eventual;
 using GrainDb.Api.Keyspaces;
+using GrainDb.Api.Leases;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Orders;
 using GrainDb.Api.Ranges;
@@ -27,6 +28,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Regions;
@@ -71,6 +73,7 @@ public static class GrainDbApi
         if (options.RequiresKeys)
             services.AddSingleton<Callers>();
         services.AddSingleton<KeysApi>();
+        services.AddSingleton(provider => new LeasedPuts(provider.GetService<ILeaseStore>()));
         services.AddSingleton<EventualKeysApi>();
         services.AddSingleton<CrdtApi>();
         services.AddSingleton<ConflictsApi>();
@@ -207,6 +210,13 @@ public static class GrainDbApi
                 .MapKeyspacePlans(new KeyspacePlanApi(topology, services.GetRequiredService<ApiOptions>()));
         }
 
+        if (services.GetService<ILeaseStore>() is { } leases)
+            routes
+                .Needing(Permission.ScopedReader, Permission.ScopedWriter)
+                .MapLeases(
+                    services.GetRequiredService<Operations>(),
+                    new LeasesApi(leases, services.GetRequiredService<ApiOptions>())
+                );
         if (services.GetService<IRegions>() is { } regions)
             new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)

@@ -4,6 +4,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Regions;
@@ -25,6 +26,7 @@ internal static class NodeServices
         typeof(IEventualStates),
         typeof(ITransactionStore),
         typeof(ISagaStore),
+        typeof(ILeaseStore),
         typeof(IOrderStore),
         typeof(IChangeFeed),
         typeof(IKeyspaceCatalog),

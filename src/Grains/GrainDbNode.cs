@@ -9,6 +9,7 @@ using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Leases;
 using GrainDb.Grains.Maintenance;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -102,6 +103,7 @@ public static class GrainDbNode
         services.AddSingleton<RangeSplits>();
         services.AddPart<SplitFilling>();
         services.AddSingleton<RangeCalls>();
+        services.AddSingleton<RangeWaker>();
         services.AddSingleton<MajorityCheck>();
         services.AddSingleton<ReadRouting>();
         services.AddSingleton<GarbageCollection>();
@@ -120,6 +122,7 @@ public static class GrainDbNode
         services.AddTransactions(node);
         services.AddEventual();
         services.AddSagas();
+        services.AddLeases();
         services.AddBackups();
         services.AddFailover();
         services.AddOrders();

@@ -26,7 +26,7 @@ internal sealed class RequestHash
         ReadOnlySpan<byte> body = default
     ) => key is null ? null : Stamp(key, new RequestHash(operation).Add(subject).Add(body));
 
-    public static IdempotencyStamp? Stamp(SentKey? key, string keyspace, KeyWrite write)
+    public static IdempotencyStamp? Stamp(SentKey? key, string keyspace, KeyWrite write, string? lease = null)
     {
         if (key is null)
             return null;
@@ -38,7 +38,7 @@ internal sealed class RequestHash
             .Add((ulong)write.Condition.Kind)
             .Add(write.Condition.Version.Value)
             .Add(write.KeepsExpiry ? ulong.MaxValue : (ulong)(write.TimeToLive?.Ticks ?? 0));
-        return Stamp(key, hash);
+        return Stamp(key, lease is null ? hash : hash.Add(lease));
     }
 
     public static IdempotencyStamp? Stamp(SentKey? key, string keyspace, EventualWrite write)

@@ -57,6 +57,7 @@ internal static class KeyRoutes
             )
             .WithQuery(KeyRequest.ExplainParameter, "Return the reply of each replica.", JsonSchemaType.Boolean)
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
+            .WithQuery(LeasedPuts.Parameter, LeasedPuts.Text)
             .WithHeader(
                 KeyHeaders.ExpiresAt,
                 "On eventual keyspaces: when the value expires, RFC 3339, as a read gave it. Overrides ttl."
@@ -77,7 +78,7 @@ internal static class KeyRoutes
             )
             .WithResponseHeader("ETag", "The new version in quotes.")
             .WithWriteHeaders()
-            .WithErrors(KeyRouteDocs.WriteErrors);
+            .WithErrors([.. KeyRouteDocs.WriteErrors, ErrorCode.LeaseEnded, ErrorCode.TransactionConflict]);
 
     private static void MapDelete(IEndpointRouteBuilder routes, RequestDelegate delete, bool inPath) =>
         routes

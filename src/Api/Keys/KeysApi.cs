@@ -16,6 +16,7 @@ namespace GrainDb.Api.Keys;
 internal sealed class KeysApi(
     IKeyValueStore store,
     EventualKeysApi eventual,
+    LeasedPuts leased,
     IKeyspaceDirectory directory,
     IClusterView cluster,
     ApiOptions options,
@@ -31,15 +32,21 @@ internal sealed class KeysApi(
             write: true,
             KeyRequest.Key64Parameter,
             KeyWrites.TimeToLiveParameter,
+            LeasedPuts.Parameter,
             Consistency.Parameter,
             KeyRequest.ExplainParameter
         );
         var keyspace = await FindAsync(context, address);
+        if (keyspace.Family == KeyspaceFamily.Eventual && address.Query.Has(LeasedPuts.Parameter))
+            throw BadInput.Unsupported("Only keys of strong keyspaces can belong to a lease.");
         if (keyspace.Family == KeyspaceFamily.Eventual)
             return await eventual.PutAsync(context, address, keyspace);
         var request = KeyRequest.Of(context, address, write: true);
+        var lease = LeasedPuts.Read(request);
         var write = await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes);
-        var result = await WriteAsync(context, request, write);
+        var result = lease is null
+            ? await WriteAsync(context, request, write)
+            : await leased.WriteAsync(context, request, write, lease);
         if (result.Failure is not null)
             return result.Failure;
 

@@ -259,7 +259,10 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             keyspace,
             TimeToLive.Parse(put.Ttl).Put(key, value, contentType, WriteCondition.None),
             Increment: null
-        );
+        )
+        {
+            Lease = LeasedPuts.Parse(put.Lease, put.Ttl),
+        };
     }
 
     private static void RequireShape(string member, int index, string? problem)

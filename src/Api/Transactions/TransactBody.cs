@@ -84,7 +84,11 @@ public sealed record TransactWriteBody
 }
 
 /// <summary>Stores a value.</summary>
-public sealed record TransactPut : PutOperand;
+public sealed record TransactPut : PutOperand
+{
+    [Description(LeasedPuts.Text)]
+    public string? Lease { get; init; }
+}
 
 /// <summary>Deletes a key; succeeds also when it is absent.</summary>
 public sealed record TransactDelete : KeyOperand;

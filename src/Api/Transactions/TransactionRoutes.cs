@@ -242,6 +242,7 @@ internal static class TransactionRoutes
                 ErrorCode.TransactionConflict,
                 ErrorCode.TransactionTooLarge,
                 ErrorCode.NotAnInteger,
+                ErrorCode.LeaseEnded,
                 ErrorCode.MemoryFull,
             ]);
 

@@ -22,10 +22,12 @@ internal sealed record RestorePlan(
 {
     /// <summary>
     /// Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their
-    /// logs (<see cref="RestoredSagas"/>).
+    /// logs (<see cref="RestoredSagas"/>). Leases keep too little, and must not limit the moments of other keyspaces.
     /// </summary>
     public static bool NeedsHistory(KeyspaceDescriptor keyspace) =>
-        keyspace.Family == KeyspaceFamily.Strong && !SystemKeyspaces.HasSagas(keyspace.Name);
+        keyspace.Family == KeyspaceFamily.Strong
+        && !SystemKeyspaces.HasSagas(keyspace.Name)
+        && !SystemKeyspaces.HasLeases(keyspace.Name);
 
     /// <exception cref="GrainDbException">The request does not fit the backup or the cluster.</exception>
     public static RestorePlan Of(

@@ -85,7 +85,7 @@ internal sealed class RangeMaintenance(
         {
             var isEarly = early.IsDue(idle, bytes) && (early.IsLoadWaiting || !idleGarbage.WaitsToCollect(range));
             var isDue = idle >= options.UnloadIdleAfter || (isEarly && IsWorthUnloading(range, bytes));
-            if (!isDue || wide.StaysLoaded(range) || HasSagas(range))
+            if (!isDue || wide.StaysLoaded(range) || NeedsLeader(range))
                 continue;
             early.NoteUnloaded(idle, bytes);
             idleGarbage.NoteUnloading(range);
@@ -98,10 +98,12 @@ internal sealed class RangeMaintenance(
         bytes > 0 && range != RangeId.Meta && host.ColdStartFor(range) == TimeSpan.Zero;
 
     /// <summary>
-    /// Such a range needs a leader at all times, who wakes its sagas. It would be loaded again at once.
+    /// Such a range needs a leader at all times, who wakes its sagas or ends its leases. It would be loaded again at
+    /// once.
     /// </summary>
-    private bool HasSagas(RangeId range) =>
-        meta.Find(range) is { } descriptor && SystemKeyspaces.HasSagas(descriptor.Keyspace);
+    private bool NeedsLeader(RangeId range) =>
+        meta.Find(range) is { } descriptor
+        && (SystemKeyspaces.HasSagas(descriptor.Keyspace) || SystemKeyspaces.HasLeases(descriptor.Keyspace));
 }
 
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>

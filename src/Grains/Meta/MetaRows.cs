@@ -176,6 +176,11 @@ internal sealed record NodeRow(
     /// </summary>
     public const int KnowsExpiries = 8;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node ends overdue leases: none is granted before all nodes do.
+    /// </summary>
+    public const int KnowsLeases = 8;
+
     /// <summary>The newest there is.</summary>
     public const int CurrentRecordFormat = KnowsMemoryFull;
 

@@ -56,6 +56,27 @@ internal static class SystemKeyspaces
             Retention = KeyspaceLimits.MinRetention,
         };
 
+    /// <summary>Leases and the lists of their keys. A database has it only from the first grant on.</summary>
+    public const string Leases = "system.leases";
+
+    /// <summary>Whether a keyspace has leases.</summary>
+    public static bool HasLeases(string name) =>
+        name == Leases || name.StartsWith(Leases + ".", StringComparison.Ordinal);
+
+    /// <summary>The keyspace of the leases whose ids name a region, or none.</summary>
+    public static string LeasesOf(string? region) => region is null ? Leases : InRegion(Leases, region);
+
+    /// <summary>One range, so that the rows of a lease change together, and a repeated grant finds its key.</summary>
+    public static KeyspaceDescriptor LeasesKeyspace(string? region) =>
+        new()
+        {
+            Name = LeasesOf(region),
+            Partitioning = KeyspacePartitioning.Range,
+            Partitions = 1,
+            Retention = KeyspaceLimits.MinRetention,
+            Regions = region is null ? null : new() { Home = region },
+        };
+
     public static KeyspaceDescriptor MetaKeyspace { get; } = new() { Name = Meta };
 
     public static KeyspaceDescriptor DefaultKeyspace { get; } = new() { Name = Default };
@@ -97,19 +118,20 @@ internal static class SystemKeyspaces
     public static bool IsBackedUp(string name) =>
         name is Inventory or Payments or Shipments or Calls
         || HasSagas(name)
+        || HasLeases(name)
         || name.StartsWith(Calls + ".", StringComparison.Ordinal);
 
     /// <summary>Whether a keyspace has logs of sagas.</summary>
     public static bool HasSagas(string name) => name == Sagas || name.StartsWith(Sagas + ".", StringComparison.Ordinal);
 
-    /// <summary>
-    /// The keyspace with the logs of a further region's sagas. Region names allow more than keyspace names, so some get
-    /// a hash.
-    /// </summary>
-    public static string SagasOf(string region) =>
+    /// <summary>The keyspace with the logs of a further region's sagas.</summary>
+    public static string SagasOf(string region) => InRegion(Sagas, region);
+
+    /// <summary>Region names allow more than keyspace names, so some get a hash.</summary>
+    private static string InRegion(string keyspace, string region) =>
         region.Length <= 32 && !region.Any(char.IsAsciiLetterUpper)
-            ? $"{Sagas}.{region}"
-            : $"{Sagas}.{string.Concat(region.Take(24).Select(char.ToLowerInvariant))}."
+            ? $"{keyspace}.{region}"
+            : $"{keyspace}.{string.Concat(region.Take(24).Select(char.ToLowerInvariant))}."
                 + $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(region)).AsSpan(0, 8))}";
 
     /// <summary>The keyspace with the effect records of HTTP services for the sagas in a keyspace.</summary>

@@ -6,6 +6,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -23,7 +24,7 @@ internal sealed class SagaSupervisor(
     NodeOptions node,
     SagaHomes homes,
     LocalRanges local,
-    ReplicaHost host,
+    RangeWaker waker,
     LiveNodes live,
     SagaDefinitions definitions,
     IGrainFactory grains,
@@ -108,7 +109,7 @@ internal sealed class SagaSupervisor(
         {
             if (local.Find(range.Id) is not { } leader)
             {
-                WakeRange(range);
+                waker.Wake(range);
                 continue;
             }
 
@@ -131,24 +132,6 @@ internal sealed class SagaSupervisor(
         }
 
         (_counts, _lastNodes, _lastRanges) = (counts, nodes, led);
-    }
-
-    /// <summary>
-    /// After a restart of all its nodes or a failover, no request may come that makes a node lead the range. So its
-    /// first live voter asks for that.
-    /// </summary>
-    private void WakeRange(RangeDescriptor range)
-    {
-        if (host.FindOpen(range.Id) is { ExpectsLeader: true })
-            return; // it has a leader, or the replicas elect the next one by themselves
-        var up = range.Nodes.Where(name => live.Find(name) is not null).ToList();
-        if (
-            up.Count * 2 > range.Replicas.Length
-            && up[0] == node.Name
-            && !host.IsLeaving
-            && live.FindCutOff(range) is null
-        )
-            grains.GetGrain<IKeyRangeGrain>(range.Id.Value).WakeAsync().Ignore();
     }
 
     /// <summary>

@@ -18,6 +18,7 @@ namespace GrainDb.Grains.Transactions;
 internal sealed class TransactionStore(
     CoordinatorContext context,
     OneRequestRuns runs,
+    ILeasedTransactions leased,
     TransactionSearch search,
     TransactionRegions regions,
     CoordinatorRoutes routes,
@@ -346,7 +347,10 @@ internal sealed class TransactionStore(
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => runs.RunAsync(request, timeout, cancellationToken);
+    ) =>
+        request.Writes.Any(static write => write.Lease is not null)
+            ? new(leased.TransactAsync(request, timeout, cancellationToken))
+            : runs.RunAsync(request, timeout, cancellationToken);
 
     /// <param name="transaction">The transaction.</param>
     /// <param name="ask">The call, with the time that the transaction's node may use.</param>

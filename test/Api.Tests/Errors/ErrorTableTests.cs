@@ -47,6 +47,7 @@ public sealed class ErrorTableTests
     [InlineData("not_an_integer", 409, "notApplied")]
     [InlineData("too_many_siblings", 409, "notApplied")]
     [InlineData("conflict_not_found", 404, "notApplied")]
+    [InlineData("lease_ended", 410, "notApplied")]
     [InlineData("overloaded", 429, "notApplied")]
     [InlineData("memory_full", 503, "notApplied")]
     [InlineData("unavailable", 503, "notApplied")]

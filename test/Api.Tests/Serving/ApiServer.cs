@@ -9,6 +9,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Regions;
@@ -113,6 +114,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IKeyspaceCatalog>(catalog);
         builder.Services.AddSingleton<IClusterView>(cluster);
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
+        builder.Services.AddSingleton<ILeaseStore, FakeLeases>();
         builder.Services.AddSingleton<IRegions, FakeRegions>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());

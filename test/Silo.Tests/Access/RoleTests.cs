@@ -127,6 +127,7 @@ public sealed class RoleTests(ClosedServer server)
         // ScopeTests has those that name their data elsewhere.
         Assert.Equal(
             [
+                "DELETE /v1/leases/id",
                 "GET /",
                 "GET /docs/",
                 "GET /docs/scalar.js",
@@ -138,10 +139,13 @@ public sealed class RoleTests(ClosedServer server)
                 "GET /problems/code",
                 "GET /v1/conflicts",
                 "GET /v1/keyspaces",
+                "GET /v1/leases/id",
                 "GET /v1/txn/id",
                 "GET /v1/whoami",
                 "POST /v1/batch",
                 "POST /v1/conflicts/id/resolve",
+                "POST /v1/leases",
+                "POST /v1/leases/id/renew",
                 "POST /v1/transact",
                 "POST /v1/txn",
             ],

@@ -1,0 +1,45 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+
+namespace GrainDb.Api.Leases;
+
+/// <summary>The body of <c>POST /v1/leases</c>.</summary>
+public sealed record LeaseBody
+{
+    [Description("How long the lease lives after each renewal: 2s to 1h.")]
+    public string? Ttl { get; init; }
+}
+
+/// <summary>A lease that was granted or renewed.</summary>
+public sealed record LeaseView(
+    [property: Description("Keep it secret: every writer who has it can use and end the lease.")] string Id,
+    [property: Description("How long the lease lives after each renewal.")] string Ttl
+);
+
+/// <summary>A lease with its keys.</summary>
+public sealed record LeaseDetails(
+    string Id,
+    [property: Description("How long the lease lives after each renewal.")] string Ttl,
+    [property: Description("When it is overdue without another renewal, RFC 3339. An outage postpones its end.")]
+        string ExpiresAt,
+    [property: Description("Its keys within the scopes of your API key.")] IReadOnlyList<LeaseKeyView> Keys
+);
+
+/// <summary>A key that belongs to a lease.</summary>
+public sealed record LeaseKeyView(
+    string Keyspace,
+    [property: Description("The key, if it is UTF-8.")] string? Key,
+    [property: Description("The key as base64url, if it is not UTF-8.")] string? Key64
+);
+
+/// <summary>Reads and writes the bodies of leases, as strictly as <see cref="Requests.JsonBody"/> says.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    AllowDuplicateProperties = false
+)]
+[JsonSerializable(typeof(LeaseBody))]
+[JsonSerializable(typeof(LeaseView))]
+[JsonSerializable(typeof(LeaseDetails))]
+internal sealed partial class LeaseJson : JsonSerializerContext;

@@ -1,0 +1,75 @@
+using GrainDb.Api.Idempotency;
+using GrainDb.Api.Keys;
+using GrainDb.Api.OpenApi;
+using GrainDb.Api.Telemetry;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace GrainDb.Api.Leases;
+
+internal static class LeaseRoutes
+{
+    private const string Lease = "/v1/leases/{id}";
+    private const string IdText = "The id that the grant returned.";
+
+    private static readonly ErrorCode[] Reads = [ErrorCode.Overloaded, ErrorCode.Unavailable];
+    private static readonly ErrorCode[] Writes = [.. Reads, ErrorCode.OutcomeUnknown];
+
+    public static void MapLeases(this IEndpointRouteBuilder routes, Operations operations, LeasesApi leases)
+    {
+        routes
+            .Map("POST", "/v1/leases", operations.Endpoint("lease_grant", leases.GrantAsync))
+            .WithName("grantLease")
+            .WithSummary("Grant a lease")
+            .WithDescription(
+                "A lease lives while you renew it. Keys that you put with it are deleted when it ends. "
+                    + "Unavailable while the cluster has a node of an earlier version."
+            )
+            .WithJsonBody(typeof(LeaseBody), required: true)
+            .WithIdempotency()
+            .WithAnswer(StatusCodes.Status201Created, "The lease is alive.", typeof(LeaseView))
+            .WithResponseHeader("Location", "The lease.")
+            .WithErrors([.. Writes, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType, ErrorCode.MemoryFull]);
+        routes
+            .Map("POST", $"{Lease}/renew", operations.Endpoint("lease_renew", leases.RenewAsync))
+            .WithName("renewLease")
+            .WithSummary("Renew a lease")
+            .WithDescription("Renew at a third of the ttl. After any error but lease_ended, repeat the request.")
+            .WithPath(LeasesApi.IdParameter, IdText)
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The lease lives at least for its ttl, counted from when you sent this request.",
+                typeof(LeaseView)
+            )
+            .WithErrors([.. Writes, ErrorCode.LeaseEnded]);
+        routes
+            .Map("GET", Lease, operations.Endpoint("lease_get", leases.GetAsync))
+            .WithName("getLease")
+            .WithSummary("Get a lease")
+            .WithDescription("The lease with its keys. This does not renew it.")
+            .WithPath(LeasesApi.IdParameter, IdText)
+            .WithAnswer(StatusCodes.Status200OK, "The lease is alive.", typeof(LeaseDetails))
+            .WithErrors([.. Reads, ErrorCode.LeaseEnded]);
+        routes
+            .Map("DELETE", Lease, operations.Endpoint("lease_end", leases.EndAsync))
+            .WithName("endLease")
+            .WithSummary("End a lease")
+            .WithDescription("Deletes its keys, one by one. Succeeds also if the lease has ended before.")
+            .WithPath(LeasesApi.IdParameter, IdText)
+            .WithAnswer(StatusCodes.Status204NoContent, "The lease has ended, and its keys are gone.")
+            .WithErrors(Writes);
+    }
+
+    private static IEndpointConventionBuilder Map(
+        this IEndpointRouteBuilder routes,
+        string method,
+        string path,
+        RequestDelegate handle
+    ) =>
+        routes
+            .MapMethods(path, [method], handle)
+            .WithMetadata(handle.Method)
+            .WithTags("Leases")
+            .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 10s by default, at most 60s.");
+}

@@ -1,0 +1,14 @@
+using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Leases;
+
+/// <summary>The leader of a range of leases, on the node of the reaper.</summary>
+public interface ILeaseLeader
+{
+    /// <summary>Whether it could commit a renewal now.</summary>
+    bool TakesRenewals { get; }
+
+    /// <summary>Reads the changes below <see cref="LeaseRows.StatePrefix"/>, and does not wait for any.</summary>
+    ValueTask<RangeChangesResult> ChangesAsync(Timestamp after, CancellationToken cancellationToken);
+}

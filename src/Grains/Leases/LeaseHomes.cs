@@ -1,0 +1,110 @@
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Keyspaces;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Leases;
+
+namespace GrainDb.Grains.Leases;
+
+/// <summary>
+/// Where leases are. The id decides the keyspace for good: each further linked region has its own, and all other leases
+/// are in <c>system.leases</c>. The first grant creates the keyspace, so a database without leases pays nothing.
+/// </summary>
+internal sealed class LeaseHomes(
+    NodeOptions node,
+    MetaCache meta,
+    LiveNodes live,
+    KeyspaceCatalog catalog,
+    TimeProvider time
+)
+{
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private Task<Failure?> _creating = Task.FromResult<Failure?>(null);
+
+    /// <summary>
+    /// The region that this node's grants name; null for none. Regions that share one Orleans cluster cannot go on
+    /// alone, so they need no leases of their own.
+    /// </summary>
+    public string? OwnRegion =>
+        live.HasFarNodes
+        && !node.IsWitness
+        && meta.Current is { } snapshot
+        && snapshot.Regions.ElementAtOrDefault(0) != node.Region
+            ? node.Region
+            : null;
+
+    /// <summary>The keyspace of a lease with a valid id. It may not exist.</summary>
+    public static string KeyspaceOf(string id) => SystemKeyspaces.LeasesOf(LeaseId.RegionOf(id));
+
+    /// <summary>Refuses while the cluster has an older node: as the leader, it would end no lease.</summary>
+    public Failure? CheckNodes() =>
+        meta.Current?.Members.FirstOrDefault(member => member.RecordFormat < NodeRow.KnowsLeases) is { } older
+            ? Unavailable($"node {older.Name} runs an earlier version, which has no leases; upgrade all nodes first")
+            : null;
+
+    /// <summary>Creates the keyspace for a region's leases, unless it exists.</summary>
+    /// <returns>Null if it exists now.</returns>
+    public async ValueTask<Failure?> EnsureAsync(string? region, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        var name = SystemKeyspaces.LeasesOf(region);
+        while (meta.Current?.FindActive(name) is null)
+        {
+            Failure? failure;
+            try
+            {
+                failure = await CreateOnceAsync(region).WaitAsync(budget.Left, time, cancellationToken);
+            }
+            catch (TimeoutException)
+            {
+                return Unavailable($"keyspace {name} is being created");
+            }
+
+            if (
+                meta.Current?.FindActive(name) is null
+                && (
+                    failure?.Code == ErrorCode.RegionUnreachable
+                    || !await budget.TryPauseAsync(RetryPause, cancellationToken)
+                )
+            )
+                return failure ?? Unavailable($"keyspace {name} is being created");
+        }
+
+        return null;
+    }
+
+    /// <summary>All grants that arrive meanwhile share one attempt.</summary>
+    private Task<Failure?> CreateOnceAsync(string? region)
+    {
+        lock (_gate)
+            return _creating.IsCompleted ? _creating = Task.Run(() => CreateAsync(region)) : _creating;
+    }
+
+    private async Task<Failure?> CreateAsync(string? region)
+    {
+        // The default keyspace is created only while the database has no other.
+        if (meta.Current is not { Catalog.IsFresh: false })
+            return Unavailable("the database is being created");
+        var keyspace = SystemKeyspaces.LeasesKeyspace(region);
+        try
+        {
+            if ((meta.WhyCutOff ?? CheckNodes()) is { } refused)
+                return refused;
+            await catalog.EnsureAsync(keyspace, CancellationToken.None);
+            return null;
+        }
+        catch (Exception exception) when (exception is GrainDbException || GrainCalls.IsCallFailure(exception))
+        {
+            return Unavailable($"keyspace {keyspace.Name} cannot be created yet: {exception.Message}");
+        }
+    }
+
+    private static Failure Unavailable(string why) =>
+        Failure.NotApplied(ErrorCode.Unavailable, why) with
+        {
+            RetryAfter = TimeSpan.FromSeconds(1),
+        };
+}

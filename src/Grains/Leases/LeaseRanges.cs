@@ -1,0 +1,98 @@
+using GrainDb.Engine.Leases;
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Grains.Leases;
+
+/// <summary>Takes the reads and writes of leases to their ranges.</summary>
+internal sealed class LeaseRanges(
+    IKeyValueStore keys,
+    SystemTransactions transactions,
+    MetaCache meta,
+    RangeCalls calls
+) : ILeaseRanges
+{
+    public ValueTask<WriteResult> WriteAsync(
+        string keyspace,
+        KeyWrite[] writes,
+        IdempotencyStamp? idempotency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        SystemKeyspaces.HasLeases(keyspace)
+            ? WriteRowsAsync(keyspace, writes, idempotency, budget, cancellationToken)
+            : keys.WriteAsync(
+                keyspace,
+                writes.Single(),
+                new(WriteLevel.Quorum, idempotency),
+                budget.Left,
+                cancellationToken
+            );
+
+    public ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        ReadOnlyMemory<byte> key,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) => keys.ReadAsync(keyspace, key, Timestamp.Zero, ReadConsistency.Linearizable, budget.Left, cancellationToken);
+
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) => keys.ScanAsync(keyspace, query, ReadConsistency.Linearizable, budget.Left, cancellationToken);
+
+    public ValueTask<TransactResult> TransactAsync(
+        TransactRequest request,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) => transactions.TransactAsync(request, budget.Left, cancellationToken);
+
+    /// <summary>
+    /// Plain writes, because a range remembers each transaction for two minutes, and renewals are too many for that.
+    /// </summary>
+    private async ValueTask<WriteResult> WriteRowsAsync(
+        string keyspace,
+        KeyWrite[] writes,
+        IdempotencyStamp? idempotency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var fence = new WriteFence(meta);
+        if (fence.Refusal is { } fenced)
+            return WriteResult.Failed(fenced);
+        var attempts = new WriteAttempts(meta.NewWriteId(), HasKey: idempotency is not null);
+        return fence.Confirm(
+            await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken, snapshot =>
+                snapshot.FindActive(keyspace)?.Ranges ?? []
+            )
+        );
+
+        ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts sent) =>
+            snapshot.FindActive(keyspace) is { Ranges: [var range] }
+                ? calls
+                    .Leader(range.Id)
+                    .WriteAsync(
+                        new RangeWrite(writes, range.Generation)
+                        {
+                            Idempotency = idempotency,
+                            Id = sent.Id,
+                            IsRepetition = sent.IsRepetition,
+                        }
+                    )
+                : new(
+                    WriteResult.Failed(
+                        Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'")
+                    )
+                );
+    }
+}

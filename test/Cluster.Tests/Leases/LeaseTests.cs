@@ -1,0 +1,298 @@
+using System.Diagnostics;
+using System.Globalization;
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Leases;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Cluster.Tests.Leases;
+
+public sealed class LeaseNodes : IAsyncLifetime
+{
+    internal GrainDbCluster Cluster { get; private set; } = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        Cluster = await LeaseHttp.StartAsync(3);
+        await Cluster.Nodes[0].ExpectAsync(201, "PUT /v1/keyspaces/work", "{'partitioning':'hash','partitions':2}");
+    }
+
+    public ValueTask DisposeAsync() => Cluster.DisposeAsync();
+}
+
+/// <summary>Leases over HTTP, on three nodes that are all there. Each test has its own keys.</summary>
+public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
+{
+    private const string Never = "00271000000000000000000000000000";
+
+    private static readonly (string, string) Absent = ("If-None-Match", "*");
+
+    private readonly GrainDbCluster _cluster = nodes.Cluster;
+
+    private ClusterNode One => _cluster.Nodes[0];
+
+    private ClusterNode Two => _cluster.Nodes[1];
+
+    [Fact]
+    public async Task The_end_of_a_lease_deletes_its_keys_and_no_others_and_is_final()
+    {
+        var id = await One.GrantAsync();
+        var longest = new string('k', KeyLimits.MaxKeyBytes);
+        foreach (
+            var path in new[]
+            {
+                "work/end/a",
+                "default/end/b",
+                "work/end/rewritten",
+                "work/end/deleted",
+                $"work/{longest}",
+            }
+        )
+            await Two.ExpectAsync(201, $"PUT /v1/kv/{path}?lease={id}", "1");
+        await Two.ExpectAsync(201, $"PUT /v1/kv/work?key64=_w&lease={id}", "1");
+        await Two.ExpectAsync(200, $"PUT /v1/kv/work/end/a?lease={id}", "2");
+        await One.ExpectAsync(200, "PUT /v1/kv/work/end/rewritten", "3");
+        await One.ExpectAsync(204, "DELETE /v1/kv/work/end/deleted");
+        Assert.Equal(["default/end/b", "work/end/a", $"work/{longest}", "work/_w"], await One.KeysOfAsync(id));
+
+        await Two.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+
+        foreach (var path in new[] { "work/end/a", "default/end/b", $"work/{longest}", "work?key64=_w" })
+            await One.ExpectAsync(404, $"GET /v1/kv/{path}");
+        Assert.Equal("3", (await One.ExpectAsync(200, "GET /v1/kv/work/end/rewritten")).Text);
+        foreach (var gone in new[] { id, Never, $"mars:{Never}" })
+        {
+            await One.ExpectAsync(204, $"DELETE /v1/leases/{gone}");
+            await One.ExpectAsync(410, $"POST /v1/leases/{gone}/renew");
+            await One.ExpectAsync(410, $"GET /v1/leases/{gone}");
+            var refused = await One.ExpectAsync(410, $"PUT /v1/kv/work/end/late?lease={gone}", "1");
+            Assert.Equal(("lease_ended", "notApplied"), (refused["code"], refused["outcome"]));
+        }
+
+        await One.ExpectAsync(404, "GET /v1/kv/work/end/late");
+        Assert.False(await HasRowsAsync(id));
+    }
+
+    [Fact]
+    public async Task A_lease_that_is_not_renewed_ends_after_its_ttl_and_leaves_nothing()
+    {
+        var since = Stopwatch.StartNew();
+        var id = await One.HoldAsync("work/dead", "2s");
+
+        await _cluster.UntilGoneAsync(Two, "work/dead");
+
+        Assert.True(since.Elapsed >= TimeSpan.FromSeconds(2), $"after {since.Elapsed}");
+        await Two.ExpectAsync(410, $"POST /v1/leases/{id}/renew");
+        await _cluster.UntilAsync(async () => !await HasRowsAsync(id));
+    }
+
+    [Fact]
+    public async Task A_renewal_moves_the_expiry_and_leaves_the_keys_as_they_are()
+    {
+        var id = await One.GrantAsync("90s");
+        var before = await ExpiryAsync();
+        var put = await One.ExpectAsync(201, $"PUT /v1/kv/work/renewed?lease={id}", "1");
+
+        var renewed = await Two.ExpectAsync(200, $"POST /v1/leases/{id}/renew");
+
+        Assert.Equal((id, "90s"), (renewed["id"], renewed["ttl"]));
+        Assert.True(await ExpiryAsync() > before);
+        Assert.Equal(put.Version, (await Two.ExpectAsync(200, "GET /v1/kv/work/renewed")).Version);
+
+        async Task<DateTimeOffset> ExpiryAsync() =>
+            DateTimeOffset.Parse(
+                (await One.ExpectAsync(200, $"GET /v1/leases/{id}"))["expiresAt"],
+                CultureInfo.InvariantCulture
+            );
+    }
+
+    [Fact]
+    public async Task A_lock_has_one_holder_and_each_later_holder_has_a_higher_token()
+    {
+        var ids = await Task.WhenAll(Enumerable.Range(0, 6).Select(i => _cluster.Nodes[i % 3].GrantAsync()));
+        var replies = await Task.WhenAll(
+            ids.Select((id, i) => _cluster.Nodes[i % 3].SendAsync($"PUT /v1/kv/work/lock?lease={id}", "1", Absent))
+        );
+        Assert.Equal([201, 412, 412, 412, 412, 412], replies.Select(reply => reply.Status).Order());
+        var winner = Array.FindIndex(replies, reply => reply.Status == 201);
+        var (token, next) = (replies[winner].Version, ids[(winner + 1) % ids.Length]);
+        Assert.All(replies.Where(reply => reply.Status == 412), reply => Assert.Equal(token, reply["currentVersion"]));
+
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{ids[winner]}");
+        await One.ExpectAsync(412, $"PUT /v1/kv/work/lock?lease={next}", "2", ("If-Match", "*"));
+        var later = (await Two.ExpectAsync(201, $"PUT /v1/kv/work/lock?lease={next}", "2", Absent)).Version;
+
+        Assert.True(string.CompareOrdinal(later, token) > 0);
+        var stale = await One.ExpectAsync(412, $"PUT /v1/kv/work/lock?lease={next}", "3", ("If-Match", $"\"{token}\""));
+        Assert.Equal(later, stale["currentVersion"]);
+        await One.ExpectAsync(200, $"PUT /v1/kv/work/lock?lease={next}", "3", ("If-Match", $"\"{later}\""));
+        Assert.Equal(["work/lock"], await One.KeysOfAsync(next));
+    }
+
+    [Fact]
+    public async Task A_repeated_request_gets_its_first_answer_also_after_the_end()
+    {
+        (string, string) grant = ("Idempotency-Key", "grant"),
+            create = ("Idempotency-Key", "create"),
+            replace = ("Idempotency-Key", "replace");
+        var id = (await One.ExpectAsync(201, "POST /v1/leases", "{'ttl':'1h'}", grant))["id"];
+        var put = $"PUT /v1/kv/work/repeated?lease={id}";
+        var large = $"'{new string('v', 2 * TransactionLimits.MaxIdempotencyAnswerBytes)}'";
+        var created = await One.ExpectAsync(201, put, large, create);
+        var replaced = await One.ExpectAsync(200, put, "2", replace);
+        await RepeatAsync();
+        await Two.ExpectAsync(422, "POST /v1/leases", "{'ttl':'2m'}", grant);
+        await Two.ExpectAsync(422, $"PUT /v1/kv/work/repeated?lease={await One.GrantAsync()}", "2", replace);
+
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+
+        await RepeatAsync();
+        await Two.ExpectAsync(410, put, "2", ("Idempotency-Key", "new"));
+        await Two.ExpectAsync(404, "GET /v1/kv/work/repeated");
+
+        async Task RepeatAsync()
+        {
+            Reply[] again =
+            [
+                await Two.ExpectAsync(201, "POST /v1/leases", "{'ttl':'1h'}", grant),
+                await Two.ExpectAsync(201, put, large, create),
+                await Two.ExpectAsync(200, put, "2", replace),
+            ];
+            Assert.All(again, reply => Assert.True(reply.IsReplay));
+            Assert.Equal((id, created.Version, replaced.Version), (again[0]["id"], again[1].Version, again[2].Version));
+        }
+    }
+
+    [Fact]
+    public async Task A_transaction_commits_with_all_its_leases_or_not_at_all()
+    {
+        const string Increment = "{'increment':{'keyspace':'work','key':'txn/n'}}";
+        var (first, second) = (await One.GrantAsync(), await One.GrantAsync());
+        var writes = $"'writes':[{Put("txn/a", first)},{Put("txn/b", second)},{Increment}]";
+
+        var unmet = await Two.ExpectAsync(
+            200,
+            "POST /v1/transact",
+            $"{{'checks':[{{'keyspace':'work','key':'txn/a','exists':true}}],{writes}}}"
+        );
+        Assert.Equal(
+            0,
+            Assert.Single(unmet.Json.GetProperty("failedChecks").EnumerateArray()).GetProperty("index").GetInt32()
+        );
+        var done = await Two.ExpectAsync(200, "POST /v1/transact", $"{{{writes}}}");
+        Assert.Equal(1, done.Json.GetProperty("results")[2].GetProperty("value").GetInt32());
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{second}");
+        await Two.ExpectAsync(410, "POST /v1/transact", $"{{{writes}}}");
+
+        await One.ExpectAsync(404, "GET /v1/kv/work/txn/b");
+        Assert.Equal(["work/txn/a"], await One.KeysOfAsync(first));
+        Assert.Equal("1", (await One.ExpectAsync(200, "GET /v1/kv/work/txn/n")).Text);
+    }
+
+    [Fact]
+    public async Task A_full_lease_refuses_another_key_until_one_has_left_it()
+    {
+        const int AtOnce = 12;
+        var id = await One.GrantAsync();
+        var puts = Enumerable.Range(0, LeaseLimits.MaxKeys - AtOnce + 1).Select(i => Put($"full/{i}", id));
+        await One.ExpectAsync(200, "POST /v1/transact", $"{{'writes':[{string.Join(',', puts)}]}}");
+
+        var replies = await Task.WhenAll(
+            Enumerable
+                .Range(0, AtOnce)
+                .Select(i => _cluster.Nodes[i % 3].SendAsync($"PUT /v1/kv/work/full/last{i}?lease={id}", "1"))
+        );
+
+        var refused = Assert.Single(replies, reply => reply.Status != 201);
+        Assert.Contains("the limit is 1000", refused["detail"], StringComparison.Ordinal);
+        await Two.ExpectAsync(200, $"PUT /v1/kv/work/full/0?lease={id}", "2");
+        await Two.ExpectAsync(204, "DELETE /v1/kv/work/full/1");
+        await Two.ExpectAsync(201, $"PUT /v1/kv/work/full/another?lease={id}", "1");
+        Assert.Equal(LeaseLimits.MaxKeys, (await One.KeysOfAsync(id)).Length);
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+        Assert.DoesNotContain(
+            "full/",
+            (await One.ExpectAsync(200, "GET /v1/kv/work?prefix=full/&limit=10000")).Text,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task A_lease_ends_although_the_keyspace_of_a_key_was_deleted()
+    {
+        var id = await One.GrantAsync();
+        await One.ExpectAsync(201, "PUT /v1/keyspaces/brief", "{}");
+        await One.ExpectAsync(201, $"PUT /v1/kv/brief/k?lease={id}", "1");
+        await One.ExpectAsync(204, "DELETE /v1/keyspaces/brief?confirm=brief");
+
+        Assert.Empty(await One.KeysOfAsync(id));
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+        Assert.False(await HasRowsAsync(id));
+    }
+
+    /// <summary>In each request, <c>@</c> stands for a lease that is alive.</summary>
+    [Theory]
+    [InlineData("POST /v1/leases", "{'ttl':'1999ms'}", "from 2s to 1h")]
+    [InlineData("POST /v1/leases", "{'ttl':'61m'}", "from 2s to 1h")]
+    [InlineData("POST /v1/leases", "{}", "needs a ttl")]
+    [InlineData("POST /v1/leases", "{'ttl':'5s','id':'mine'}", "$.id")]
+    [InlineData("POST /v1/leases/mine/renew", null, "32 hex digits")]
+    [InlineData("PUT /v1/kv/work/bad?lease=", "1", "id of a lease")]
+    [InlineData("PUT /v1/kv/work/bad?lease=@&ttl=5s", "1", "exclude each other")]
+    [InlineData("PUT /v1/kv/work/bad?lease=@&ttl=keep", "1", "exclude each other")]
+    [InlineData("PUT /v1/kv/work/bad?lease=@&consistency=all", "1", "consistency")]
+    [InlineData("PUT /v1/kv/cache/bad?lease=@", "1", "strong keyspaces")]
+    [InlineData("PUT /v1/kv/absent/bad?lease=@", "1", "absent")]
+    [InlineData("DELETE /v1/kv/work/bad?lease=@", null, "not known")]
+    [InlineData(
+        "POST /v1/transact",
+        "{'writes':[{'put':{'keyspace':'work','key':'bad','json':1,'lease':'@','ttl':'5s'}}]}",
+        "$.writes[0]"
+    )]
+    [InlineData(
+        "POST /v1/transact",
+        "{'writes':[{'put':{'keyspace':'cache','key':'bad','json':1,'lease':'@'}}]}",
+        "eventual"
+    )]
+    public async Task Bad_input_is_refused_with_its_reason_and_stores_nothing(string line, string? json, string reason)
+    {
+        var id = await One.GrantAsync();
+
+        var reply = await One.SendAsync(
+            line.Replace("@", id, StringComparison.Ordinal),
+            json?.Replace("@", id, StringComparison.Ordinal)
+        );
+
+        Assert.InRange(reply.Status, 400, 499);
+        Assert.Contains(reason, reply["detail"], StringComparison.Ordinal);
+        await One.ExpectAsync(404, "GET /v1/kv/work/bad");
+        Assert.Empty(await One.KeysOfAsync(id));
+    }
+
+    [Fact]
+    public async Task A_lease_gives_no_right_to_write_system_keyspaces()
+    {
+        var put = new KeyWrite("k"u8.ToArray(), WriteKind.Put, default, "", default, TimeToLive: null);
+        var leased = new TransactWrite("work", put, Increment: null) { Lease = await One.GrantAsync() };
+        var request = new TransactRequest { Writes = [leased, new("system.sagas", put, Increment: null)] };
+        var token = TestContext.Current.CancellationToken;
+
+        var transaction = await _cluster.Transactions(0).TransactAsync(request, GrainDbCluster.Timeout, token);
+        var single = await _cluster
+            .Service<ILeaseStore>(0)
+            .PutAsync(leased.Lease, "system.sagas", put, null, GrainDbCluster.Timeout, token);
+
+        Assert.Equal(ErrorCode.Forbidden, transaction.Failure?.Code);
+        Assert.Equal(ErrorCode.Forbidden, single.Failure?.Code);
+    }
+
+    private static string Put(string key, string lease) =>
+        $"{{'put':{{'keyspace':'work','key':'{key}','json':1,'lease':'{lease}'}}}}";
+
+    private async Task<bool> HasRowsAsync(string id)
+    {
+        var rows = await One.ExpectAsync(200, "GET /v1/kv/system.leases?keysOnly=true&limit=10000");
+        return rows.Text.Contains(LeaseRows.Of("system.leases", id).Name, StringComparison.Ordinal);
+    }
+}
