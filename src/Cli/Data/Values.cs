@@ -17,7 +17,7 @@ internal static class Values
     public const int MaxBytes = 16 * 1024 * 1024;
 
     /// <summary>As in the API: common parsers take 64 levels, with those around the value.</summary>
-    private const int MaxJsonDepth = 56;
+    public const int MaxJsonDepth = 56;
 
     public static string GuessType(ReadOnlySpan<byte> value)
     {

@@ -35,8 +35,11 @@ internal sealed class CsvExport : IDisposable
                 ShouldQuote = cell => cell.Field.AsSpan().ContainsAny(NeedQuotes),
             }
         );
-        WriteCells("key", "value", "contentType", "expiresAt", "key64", "value64");
+        WriteCells([.. Columns]);
     }
+
+    public static IReadOnlyList<string> Columns { get; } =
+    ["key", "value", "contentType", "expiresAt", "key64", "value64"];
 
     public void Write(Row row)
     {

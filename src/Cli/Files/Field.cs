@@ -15,6 +15,9 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
     /// </summary>
     public string? Text => Json is ['"', ..] ? Decode(Json) : Cell;
 
+    /// <summary>The cell as JSON, if <c>--column-type</c> names its column.</summary>
+    public string? Typed { get; init; }
+
     public string Content => Text ?? Json!;
 
     public bool IsEmpty => Cell is "" || Json is "null" or "\"\"";
@@ -23,6 +26,12 @@ internal sealed record Field(string Name, string? Cell, string? Json = null)
     public static string Normalize(string name) =>
         string.Concat(name.Where(letter => !char.IsWhiteSpace(letter) && letter is not ('_' or '-')))
             .ToLowerInvariant();
+
+    /// <summary>The items that have exactly this name, or else those that have it in another spelling.</summary>
+    public static List<T> Match<T>(List<T> items, Func<T, string> nameOf, string name) =>
+        items.FindAll(item => nameOf(item) == name) is { Count: > 0 } exact
+            ? exact
+            : items.FindAll(item => Normalize(nameOf(item)) == Normalize(name));
 
     private static string Decode(string json)
     {

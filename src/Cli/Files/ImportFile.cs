@@ -16,13 +16,16 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
 
     public string? Encoding { get; init; }
 
-    public string? Delimiter { get; init; }
+    public CsvOptions Csv { get; init; } = new();
 
     /// <summary>How much of the file is read, from 0 to 1.</summary>
     public double Fraction => (double)stream.Position / _length;
 
-    /// <summary>What the user should know about how the file was understood, once all rows are read.</summary>
-    public IReadOnlyList<string> Remarks { get; private set; } = [];
+    /// <summary>The lines above the header, once all rows are read.</summary>
+    public long SkippedLines { get; private set; }
+
+    /// <summary>Where the file may mean something else than was read, once all rows are read.</summary>
+    public IReadOnlyList<string> Warnings { get; private set; } = [];
 
     /// <summary>
     /// Copies a pipe to a temporary file, which only this user can read and which disappears when it is closed.
@@ -47,19 +50,26 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     /// <exception cref="VerbException">A row is wrong. The message names its line.</exception>
     public IEnumerable<(long Line, Row Row)> Read()
     {
-        var isJson = Format is null ? BeginsLikeJson() : Format == FileOptionTypes.JsonLines;
+        var isJson = Format is null ? Csv.HeaderLine is null && BeginsLikeJson() : Format == FileOptionTypes.JsonLines;
+        if (isJson && Csv is { HeaderLine: not null } or { Types.Count: > 0 })
+            throw new VerbException(
+                "--header-line and --column-type are for CSV, and the file counts as JSON lines. "
+                    + "Leave them out, or give --format csv."
+            );
+        var doubts = new LineWarnings();
         using var text = new SourceText(stream, Encoding);
-        IRecordReader reader = isJson ? new JsonLinesReader(text) : new CsvRecordReader(text, layout, Delimiter);
+        IRecordReader reader = isJson ? new JsonLinesReader(text) : new CsvRecordReader(text, layout, Csv, doubts);
         using var records = reader.Read().GetEnumerator();
-        Row? last = null;
+        (long Line, Row Row)? last = null;
         while (Next() is { } row)
         {
-            last = row;
-            yield return (reader.Line, row);
+            last = (reader.Line, row);
+            yield return last.Value;
         }
 
         RequireUnchanged();
-        Remarks = [.. Remark(reader as CsvRecordReader, last)];
+        SkippedLines = reader is CsvRecordReader { HeaderLine: > 1 } csv ? csv.HeaderLine - 1 : 0;
+        Warnings = [.. doubts.All, .. WarnOfContent(isJson, last)];
 
         Row? Next()
         {
@@ -90,18 +100,16 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     private static DateTime? WrittenAt(Stream stream) =>
         stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
 
-    private IEnumerable<string> Remark(CsvRecordReader? csv, Row? last)
+    private IEnumerable<string> WarnOfContent(bool isJson, (long Line, Row Row)? last)
     {
-        if (csv is { HeaderLine: > 1 })
-            yield return $"Skipped {Shown.Count(csv.HeaderLine - 1, "line")} above the header.";
         if (layout.Ignored.Count > 0)
-            yield return $"Warning: ignored {string.Join(", ", layout.Ignored)}. "
+            yield return $"ignored {string.Join(", ", layout.Ignored)}. "
                 + "A row has key, value, contentType and expiresAt; --key-from stores all columns.";
-        if (last is null)
-            yield return "Warning: the file has no rows.";
-        else if (csv is not null && layout.LooksLikeTotal(last))
-            yield return "Warning: the last row may be a line of sums. "
-                + $"It counts as data, with the key '{Shown.Key(last.Key.Bytes)}'.";
+        if (last is not var (line, row))
+            yield return "the file has no rows.";
+        else if (!isJson && layout.LooksLikeTotal(row))
+            yield return $"the last row, in line {line}, may be a line of sums. "
+                + $"It counts as data, with the key '{Shown.Key(row.Key.Bytes)}'.";
     }
 
     private bool BeginsLikeJson()

@@ -31,6 +31,19 @@ internal sealed class ImportVerb : KeyspaceVerb
         "--dry-run",
         "Print the rows instead of storing them. Needs no server."
     );
+    private readonly Option<bool> _strict = OptionTypes.Flag(
+        "--strict",
+        "Refuse a file that gets a warning, and store nothing."
+    );
+    private readonly Option<string[]> _columnTypes = new("--column-type")
+    {
+        HelpName = "COLUMN=TYPE",
+        Description = "For your own CSV table: store a column as number, boolean or json, not as strings. Repeatable.",
+    };
+    private readonly Option<int?> _headerLine = OptionTypes.Count(
+        "--header-line",
+        "The line on which the header of CSV begins, from 1. Default: detected."
+    );
     private readonly Option<string> _format = FileOptionTypes.Format("detected");
     private readonly Option<string> _delimiter = FileOptionTypes.Delimiter("detected");
     private readonly Option<string> _encoding = OptionTypes.Text(
@@ -66,9 +79,12 @@ internal sealed class ImportVerb : KeyspaceVerb
             {
                 _keyFrom,
                 _valueFrom,
+                _columnTypes,
                 _addPrefix,
                 _dryRun,
+                _strict,
                 _format,
+                _headerLine,
                 _delimiter,
                 _encoding,
                 _dateFormat,
@@ -89,7 +105,7 @@ internal sealed class ImportVerb : KeyspaceVerb
             context.Get(_valueFrom),
             expiries
         );
-        var (keyspace, delimiter) = (KeyspaceName(context), FileOptionTypes.ReadDelimiter(context.Get(_delimiter)));
+        var (keyspace, csv) = (KeyspaceName(context), ReadCsvOptions(context, layout));
         await using var input = context.OpenInput(context.Get(_file));
         var importer = context.Get(_dryRun)
             ? null
@@ -109,10 +125,10 @@ internal sealed class ImportVerb : KeyspaceVerb
         {
             Format = format,
             Encoding = context.Get(_encoding),
-            Delimiter = delimiter,
+            Csv = csv,
         };
 
-        var rows = Check(context.Output, file, cancellationToken);
+        var rows = Check(context.Output, file, context.Get(_strict), cancellationToken);
         if (importer is null)
             Preview(context.Output, file, cancellationToken);
         else
@@ -120,7 +136,20 @@ internal sealed class ImportVerb : KeyspaceVerb
         return ExitCode.Success;
     }
 
-    private static long Check(Output output, ImportFile file, CancellationToken cancellationToken)
+    private CsvOptions ReadCsvOptions(VerbContext context, RowLayout layout)
+    {
+        var types = Array.ConvertAll(context.Get(_columnTypes) ?? [], ColumnType.Parse);
+        if (types.Length > 0 && !layout.IsOwnTable)
+            throw new VerbException("--column-type is for your own table. Give --key-from or --value-from too.");
+        return new CsvOptions
+        {
+            Delimiter = FileOptionTypes.ReadDelimiter(context.Get(_delimiter)),
+            HeaderLine = context.Get(_headerLine),
+            Types = types,
+        };
+    }
+
+    private static long Check(Output output, ImportFile file, bool isStrict, CancellationToken cancellationToken)
     {
         var (rows, repeated) = (0L, new RepeatedKeys());
         using (var progress = output.Progress())
@@ -134,10 +163,15 @@ internal sealed class ImportVerb : KeyspaceVerb
             }
         }
 
-        foreach (var remark in file.Remarks)
-            output.Note(remark);
-        if (repeated.Warning is { } warning)
-            output.Note(warning);
+        if (file.SkippedLines > 0)
+            output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
+        var warnings = repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning];
+        foreach (var warning in warnings)
+            output.Note($"Warning: {warning}");
+        if (isStrict && warnings.Count > 0)
+            throw new VerbException(
+                $"--strict refuses the file for {Shown.Count(warnings.Count, "warning")}. Nothing is stored."
+            );
         return rows;
     }
 

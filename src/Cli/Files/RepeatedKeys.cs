@@ -21,7 +21,7 @@ internal sealed class RepeatedKeys
         if (!_lines.TryAdd(key, line))
         {
             Warning ??=
-                $"Warning: line {line} repeats the key '{Shown.Cut(Shown.Key(key.Bytes))}' of line {_lines[key]}. "
+                $"line {line} repeats the key '{Shown.Cut(Shown.Key(key.Bytes))}' of line {_lines[key]}. "
                 + "The last row of each key wins.";
             return;
         }

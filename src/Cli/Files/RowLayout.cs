@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -27,7 +28,7 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     private const int MaxDaysToLive = 3650;
     private const int MaxIgnoredNames = 20;
 
-    private static readonly JsonSerializerOptions Readable = new()
+    private static readonly JsonWriterOptions Readable = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
@@ -36,6 +37,9 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
 
     /// <summary>The first names of fields that had content and mean nothing here.</summary>
     public HashSet<string> Ignored { get; } = [];
+
+    /// <summary>Whether the user names the columns, and they are not those of an export.</summary>
+    public bool IsOwnTable => _keyFrom is not null;
 
     public string NeededColumns =>
         _keyFrom is null ? "the columns key and value" : $"the column '{_keyFrom}' and at least one other";
@@ -50,7 +54,7 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     /// <summary>A line with one cell is no header: a title often is the name of the first column.</summary>
     public bool IsHeader(string[] names)
     {
-        var normal = names.Where(name => name.Length > 0).Select(Field.Normalize).ToList();
+        var normal = names.Where(name => !string.IsNullOrWhiteSpace(name)).Select(Field.Normalize).ToList();
         return _keyFrom is null
             ? normal.Exists(name => name is "key" or "key64")
                 && normal.Exists(name => name is "value" or "value64" or "json")
@@ -96,13 +100,28 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     {
         if (valueFrom is not null)
             return ValueOf(Find(fields, valueFrom));
-        var bytes = json is null
-            ? JsonSerializer.SerializeToUtf8Bytes(
-                fields.ToDictionary(field => field.Name, field => field.Text),
-                Readable
-            )
-            : Encoding.UTF8.GetBytes(json);
-        return new Blob(bytes, Connection.JsonType);
+        return new Blob(json is null ? ToObject(fields) : Encoding.UTF8.GetBytes(json), Connection.JsonType);
+    }
+
+    private static byte[] ToObject(List<Field> cells)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes, Readable))
+        {
+            json.WriteStartObject();
+            foreach (var cell in cells)
+            {
+                json.WritePropertyName(cell.Name);
+                if (cell.Typed is null)
+                    json.WriteStringValue(cell.Text);
+                else
+                    json.WriteRawValue(cell.Typed);
+            }
+
+            json.WriteEndObject();
+        }
+
+        return bytes.WrittenSpan.ToArray();
     }
 
     private (byte[] Key, Blob Value, DateTimeOffset? ExpiresAt) ReadExported(List<Field> fields)
@@ -158,11 +177,7 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
     }
 
     private static Field Find(List<Field> fields, string name) =>
-        (
-            fields.FindAll(field => field.Name == name) is { Count: > 0 } exact
-                ? exact
-                : fields.FindAll(field => Field.Normalize(field.Name) == Field.Normalize(name))
-        ) switch
+        Field.Match(fields, field => field.Name, name) switch
         {
             [var only] => only,
             [] => throw new VerbException(
@@ -182,7 +197,9 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
         };
 
     private static Blob ValueOf(Field field) =>
-        new(Encoding.UTF8.GetBytes(field.Content), field.Text is null ? Connection.JsonType : Values.TextType);
+        field.Typed is { } typed
+            ? new(Encoding.UTF8.GetBytes(typed), Connection.JsonType)
+            : new(Encoding.UTF8.GetBytes(field.Content), field.Text is null ? Connection.JsonType : Values.TextType);
 
     private static Blob DocumentOf(Field field)
     {

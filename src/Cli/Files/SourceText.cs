@@ -53,6 +53,16 @@ internal sealed class SourceText : TextReader
 
     public void BeginRow() => _rowLength = 0;
 
+    /// <summary>Goes to the beginning of the line after <paramref name="line"/>, which counts from 1.</summary>
+    public void MoveBelow(long line)
+    {
+        _reader.BaseStream.Position = 0;
+        _reader.DiscardBufferedData();
+        for (var skipped = 0L; skipped < line; skipped++)
+            _ = ReadLine();
+        BeginRow();
+    }
+
     /// <summary>Returns text that this reader has read, unless some of its bytes were wrong.</summary>
     public string RequireDecoded(string text) =>
         text.Contains(Undecodable, StringComparison.Ordinal)
@@ -66,11 +76,12 @@ internal sealed class SourceText : TextReader
 
     public override int Read()
     {
-        Count(1);
+        if (++_rowLength > MaxRowLength)
+            throw new VerbException(
+                $"The row is longer than the limit of {Shown.Size(MaxRowLength)}. Look for a quote that is not closed."
+            );
         return _reader.Read();
     }
-
-    public override int Read(char[] buffer, int index, int count) => Count(_reader.Read(buffer, index, count));
 
     /// <summary>Reads a line as a row of its own. Files that were joined have a byte-order mark at each seam.</summary>
     public override string? ReadLine()
@@ -100,11 +111,4 @@ internal sealed class SourceText : TextReader
             );
         }
     }
-
-    private int Count(int characters) =>
-        (_rowLength += characters) <= MaxRowLength
-            ? characters
-            : throw new VerbException(
-                $"The row is longer than the limit of {Shown.Size(MaxRowLength)}. Look for a quote that is not closed."
-            );
 }
