@@ -48,12 +48,12 @@ public sealed class EventualKeyspace<T>
         if (answer.Failure?.Code == Failure.KeyNotFound)
             return new([], context);
         if (answer.Require().Status != HttpStatusCode.MultipleChoices)
-            return new([_format.Read(new Blob(answer.Body, answer.MediaType))], context)
+            return new([_format.ReadAsReleased(key, new Blob(answer.Body, answer.MediaType))], context)
             {
                 ExpiresAt = answer.ExpiresAt,
             };
         var rows = answer.Read(WireJson.Default.SiblingsDocument).Siblings;
-        return new([.. rows.Select(row => _format.Read(row.ReadValue()))], context)
+        return new([.. rows.Select(row => _format.ReadAsReleased(key, row.ReadValue()))], context)
         {
             ExpiresAt = rows.Exists(row => row.ExpiresAt is null) ? null : rows.Max(row => row.ExpiresAt),
         };
@@ -121,7 +121,7 @@ public sealed class EventualKeyspace<T>
 
     private Call Put(Key key, T value, string? context, TimeSpan? ttl)
     {
-        var blob = _format.Write(value);
+        var blob = _format.Write(key, value);
         return Call.WriteAgain(HttpMethod.Put, Call.WithTimeToLive(PathOf(key), ttl), blob.Bytes, blob.MediaType)
             .With(Call.ContextHeader, context);
     }

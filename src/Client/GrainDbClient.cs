@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Client;
 
@@ -22,8 +22,7 @@ public sealed class GrainDbClient : IDisposable
     public const string TelemetryName = "GrainDb.Client";
 
     private const string TransactionOperation = "transaction";
-    internal const string NeedsReflection =
-        "JSON by reflection does not work in trimmed and native programs. Use the overload that takes a JsonTypeInfo.";
+    private const string NeedsReflection = ValueJson.NeedsReflection;
 
     /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
@@ -105,7 +104,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public Keyspace<T> Keyspace<T>(string name) => Keyspace(name, Reflect<T>());
+    public Keyspace<T> Keyspace<T>(string name) => Keyspace(name, ValueJson.Reflect<T>());
 
     /// <summary>An eventual keyspace whose values are text or other bytes.</summary>
     /// <param name="name">Its name. Every database has <c>cache</c>.</param>
@@ -129,7 +128,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public EventualKeyspace<T> EventualKeyspace<T>(string name) => EventualKeyspace(name, Reflect<T>());
+    public EventualKeyspace<T> EventualKeyspace<T>(string name) => EventualKeyspace(name, ValueJson.Reflect<T>());
 
     /// <summary>An eventual keyspace of counters.</summary>
     /// <param name="name">Its name.</param>
@@ -153,7 +152,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public MapKeyspace<T> Maps<T>(string name) => Maps(name, Reflect<T>());
+    public MapKeyspace<T> Maps<T>(string name) => Maps(name, ValueJson.Reflect<T>());
 
     /// <summary>An eventual keyspace of registers whose values are stored as JSON.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
@@ -170,7 +169,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="name">Its name.</param>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public RegisterKeyspace<T> Registers<T>(string name) => Registers(name, Reflect<T>());
+    public RegisterKeyspace<T> Registers<T>(string name) => Registers(name, ValueJson.Reflect<T>());
 
     /// <summary>
     /// Creates a keyspace with the default settings of its kind. One that exists with this kind keeps its settings, so
@@ -268,7 +267,7 @@ public sealed class GrainDbClient : IDisposable
     /// <summary>
     /// Runs an interactive transaction: reads and writes of any keys that take effect together. After a conflict with
     /// another one <b>the whole delegate runs again</b>, because its reads may have changed. So it should do nothing
-    /// else that lasts. If it throws, nothing is written.
+    /// else that lasts. If it throws, or one of its writes fails, nothing is written.
     /// </summary>
     /// <typeparam name="T">Type of the result.</typeparam>
     /// <param name="work">What to do in the transaction.</param>
@@ -336,10 +335,6 @@ public sealed class GrainDbClient : IDisposable
     /// </summary>
     public void Dispose() => _transport.Dispose();
 
-    [RequiresUnreferencedCode(NeedsReflection)]
-    [RequiresDynamicCode(NeedsReflection)]
-    internal static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
-
     private async Task<T> RepeatAsync<T>(
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
@@ -352,9 +347,7 @@ public sealed class GrainDbClient : IDisposable
             try
             {
                 var transaction = await Transaction.BeginAsync(_transport, options, cancellationToken);
-                var result = await RunAsync(work, transaction);
-                await transaction.CommitAsync(cancellationToken);
-                return result;
+                return await transaction.RunAsync(work, cancellationToken);
             }
             catch (GrainDbException exception)
                 when (RetryRules.IsOverForTransaction(exception.Failure)
@@ -364,19 +357,6 @@ public sealed class GrainDbClient : IDisposable
                 ClientInstruments.CountRetry(TransactionOperation, keyspace: null, exception.Failure);
                 await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
             }
-        }
-    }
-
-    private static async Task<T> RunAsync<T>(Func<Transaction, Task<T>> work, Transaction transaction)
-    {
-        try
-        {
-            return await work(transaction);
-        }
-        catch
-        {
-            await transaction.RollBackAsync();
-            throw;
         }
     }
 

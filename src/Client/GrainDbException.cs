@@ -1,4 +1,5 @@
 using GrainDb.Client.Http;
+using GrainDb.Shared;
 
 namespace GrainDb.Client;
 
@@ -8,8 +9,22 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class GrainDbException : Exception
 {
+    /// <summary>Makes a failure, for example for a fake in a test.</summary>
+    /// <param name="code">The error code, such as <c>unavailable</c>.</param>
+    /// <param name="outcome">Whether the request took effect.</param>
+    /// <param name="detail">What was wrong, for a person.</param>
+    public GrainDbException(string code, Outcome outcome, string detail)
+        : this(
+            new Failure(
+                code ?? throw new ArgumentNullException(nameof(code)),
+                outcome,
+                detail ?? throw new ArgumentNullException(nameof(detail))
+            )
+        ) { }
+
     internal GrainDbException(Failure failure, Exception? inner = null)
-        : base($"{failure.Detail} ({failure.Code}, {failure.Outcome})", inner) => Failure = failure;
+        : base(ErrorText.Message(failure.Detail, failure.Code, failure.Outcome, [.. failure.Keys]), inner) =>
+        Failure = failure;
 
     /// <summary>
     /// The error code, such as <c>keyspace_not_found</c>. <c>/problems/{code}</c> on a server explains it. The code is
@@ -29,6 +44,12 @@ public sealed class GrainDbException : Exception
     /// batch after them. Zero after other methods.
     /// </summary>
     public long Stored { get; internal set; }
+
+    /// <summary>
+    /// The keys that the error is about, at most 100; none if it is about something else. The message names the first
+    /// three.
+    /// </summary>
+    public IReadOnlyList<QualifiedKey> Keys => Failure.Keys;
 
     internal Failure Failure { get; }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Unicode;
+using GrainDb.Shared;
 
 namespace GrainDb.Client;
 
@@ -70,6 +71,9 @@ public readonly struct Key : IEquatable<Key>
         var path = $"{route}/{Uri.EscapeDataString(keyspace)}";
         return FitsInPath(_bytes.Span) ? $"{path}/{Uri.EscapeDataString(ToString())}" : $"{path}?key64={ToBase64()}";
     }
+
+    /// <summary>The key for a message.</summary>
+    internal string Quoted => ErrorText.Quote(_bytes.Span);
 
     internal string ToBase64() => Base64Url.EncodeToString(_bytes.Span);
 

@@ -54,7 +54,7 @@ public sealed partial class Keyspace<T>
         {
             await foreach (var (key, value) in rows.WithCancellation(cancellationToken))
             {
-                var blob = Format.Write(value);
+                var blob = Format.Write(key, value);
                 var bytes = key.Bytes.Length + blob.Bytes.Length;
                 if (batch.IsFullFor(bytes))
                     stored += await StoreAsync(batch, ttl, cancellationToken);

@@ -64,7 +64,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key does not exist.</returns>
     public Task<Entry<T>?> GetAsync(Key key, CancellationToken cancellationToken = default) =>
-        GetAsync(key, "", cancellationToken);
+        ValueFormatException.AsReleasedAsync(ReadAsync(key, cancellationToken));
 
     /// <summary>Reads a key as it was.</summary>
     /// <param name="key">The key.</param>
@@ -76,7 +76,9 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Task<Entry<T>?> GetAsOfAsync(Key key, string timestamp, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(timestamp);
-        return GetAsync(key, $"asOf={Uri.EscapeDataString(timestamp)}", cancellationToken);
+        return ValueFormatException.AsReleasedAsync(
+            GetAsync(key, $"asOf={Uri.EscapeDataString(timestamp)}", cancellationToken)
+        );
     }
 
     /// <summary>Tells whether a key exists, without reading its value.</summary>
@@ -161,7 +163,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         var began = _transport.Time.GetTimestamp();
         for (var round = 0; ; round++)
         {
-            var found = await At(ReadLevel.Linearizable).GetAsync(key, cancellationToken);
+            var found = await At(ReadLevel.Linearizable).ReadAsync(key, cancellationToken);
             var value = change(found);
             // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
             var lifetime = found switch
@@ -170,7 +172,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 { ExpiresAt: null } => null,
                 _ => Ttl.Keep,
             };
-            var call = Write(HttpMethod.Put, key, lifetime, Format.Write(value));
+            var call = Write(HttpMethod.Put, key, lifetime, Format.Write(key, value));
             var answer = await _transport.SendAsync(
                 found is null ? call.With("If-None-Match", "*") : call.With("If-Match", Quote(found.Version)),
                 cancellationToken
@@ -259,7 +261,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                     row.Version!,
                     row.Time,
                     row.Deleted,
-                    row.Deleted ? default : Format.Read(row.ReadValue()),
+                    row.Deleted ? default : Format.ReadAsReleased(key, row.ReadValue()),
                     row.ExpiresAt
                 );
             cursor = page.Cursor;
@@ -296,6 +298,11 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             ? DateTimeOffset.FromUnixTimeMilliseconds(Convert.ToInt64(version[..12], 16) + Durations.Milliseconds(time))
             : null;
 
+    /// <summary>The read for new methods.</summary>
+    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    internal Task<Entry<T>?> ReadAsync(Key key, CancellationToken cancellationToken) =>
+        GetAsync(key, "", cancellationToken);
+
     private static string Quote(string version)
     {
         ArgumentException.ThrowIfNullOrEmpty(version);
@@ -322,8 +329,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             return null;
         answer.Require();
         if (answer.Status != HttpStatusCode.OK)
-            throw new InvalidOperationException($"{Name} is an eventual keyspace, and the key has several values.");
-        return new(key, Format.Read(new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt);
+            throw new InvalidOperationException(
+                $"{Name} is an eventual keyspace, and the key {key.Quoted} has several values."
+            );
+        return new(key, Format.Read(key, new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt);
     }
 
     private async Task<string?> PutAsync(
@@ -335,7 +344,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         CancellationToken cancellationToken
     )
     {
-        var call = Write(HttpMethod.Put, key, ttl, Format.Write(value));
+        var call = Write(HttpMethod.Put, key, ttl, Format.Write(key, value));
         if (condition is not null)
             call.With(condition, version);
         var answer = await _transport.SendAsync(call, cancellationToken);

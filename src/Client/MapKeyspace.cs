@@ -55,7 +55,7 @@ public sealed class MapKeyspace<T>
             foreach (var (name, value) in all)
             {
                 json.WritePropertyName(new Key(name).Bytes.Span);
-                JsonSerializer.Serialize(json, value, _type);
+                json.WriteValue(key, value, _type);
             }
 
             json.WriteEndObject();

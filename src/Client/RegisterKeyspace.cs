@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Wire;
 
@@ -32,7 +31,7 @@ public sealed class RegisterKeyspace<T>
     /// <param name="value">The value.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task SetAsync(Key key, T value, CancellationToken cancellationToken = default) =>
-        _calls.ChangeAsync(key, "set", json => JsonSerializer.Serialize(json, value, _type), cancellationToken);
+        _calls.ChangeAsync(key, "set", json => json.WriteValue(key, value, _type), cancellationToken);
 
     /// <summary>Reads a register.</summary>
     /// <param name="key">The register.</param>

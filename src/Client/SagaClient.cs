@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Client;
 
@@ -60,14 +61,14 @@ public sealed class SagaClient
     ) => await SendAsync(SagaCalls.Start(definition, id, ToJson(input, type)), cancellationToken);
 
     /// <summary>Starts a saga, once for its id. The input becomes JSON by reflection, as in a keyspace.</summary>
-    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
-    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
+    [RequiresDynamicCode(ValueJson.NeedsReflection)]
     public Task<Saga> StartAsync<T>(
         string definition,
         string id,
         T input,
         CancellationToken cancellationToken = default
-    ) => StartAsync(definition, id, input, GrainDbClient.Reflect<T>(), cancellationToken);
+    ) => StartAsync(definition, id, input, ValueJson.Reflect<T>(), cancellationToken);
 
     /// <summary>Starts a saga whose input is null, once for its id.</summary>
     public Task<Saga> StartAsync(string definition, string id, CancellationToken cancellationToken = default) =>
@@ -144,10 +145,10 @@ public sealed class SagaClient
     ) => SendAsync(SagaCalls.Signal(id, name, ToJson(value, type)), cancellationToken);
 
     /// <summary>Sends a signal. Its value becomes JSON by reflection, as a keyspace's values do.</summary>
-    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
-    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
+    [RequiresDynamicCode(ValueJson.NeedsReflection)]
     public Task<Saga> SignalAsync<T>(string id, string name, T value, CancellationToken cancellationToken = default) =>
-        SignalAsync(id, name, value, GrainDbClient.Reflect<T>(), cancellationToken);
+        SignalAsync(id, name, value, ValueJson.Reflect<T>(), cancellationToken);
 
     /// <summary>Sends a signal without a value.</summary>
     public Task<Saga> SignalAsync(string id, string name, CancellationToken cancellationToken = default) =>
@@ -197,15 +198,15 @@ public sealed class SagaClient
     ) => SendAsync(SagaCalls.ActOnStep(id, step, "skip", reason, ToJson(output, type)), cancellationToken);
 
     /// <summary>Treats a step as completed. Its output becomes JSON by reflection, as a keyspace's values do.</summary>
-    [RequiresUnreferencedCode(GrainDbClient.NeedsReflection)]
-    [RequiresDynamicCode(GrainDbClient.NeedsReflection)]
+    [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
+    [RequiresDynamicCode(ValueJson.NeedsReflection)]
     public Task<Saga> SkipStepAsync<T>(
         string id,
         string step,
         string reason,
         T output,
         CancellationToken cancellationToken = default
-    ) => SkipStepAsync(id, step, reason, output, GrainDbClient.Reflect<T>(), cancellationToken);
+    ) => SkipStepAsync(id, step, reason, output, ValueJson.Reflect<T>(), cancellationToken);
 
     /// <summary>Treats a step as completed, without an output.</summary>
     public Task<Saga> SkipStepAsync(

@@ -1,7 +1,9 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.Text.Json;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
 
 namespace GrainDb.Client;
 
@@ -10,12 +12,24 @@ namespace GrainDb.Client;
 /// <see cref="GrainDbClient.TransactAsync(Func{Transaction, Task}, TransactionOptions, CancellationToken)"/> hands it
 /// to its delegate. Reads see one snapshot and the transaction's own writes. Others see the writes after the delegate,
 /// all at once. The database gives up a transaction that makes no request for 15 seconds.
+/// <para>
+/// The commit waits for every call, also one that is not awaited. Calls of one key take effect in their order. After a
+/// write has failed nothing commits, even if the delegate catches the exception.
+/// </para>
 /// </summary>
 public sealed class Transaction
 {
     private static readonly TimeSpan RollbackLimit = TimeSpan.FromSeconds(1);
 
     private readonly Transport _transport;
+    private readonly TransactionCalls _calls = new(detail => new GrainDbException(
+        Failure.TransactionExpired,
+        Outcome.NotApplied,
+        detail
+    ));
+
+    /// <summary>Keys with a write of which an earlier attempt can still arrive.</summary>
+    private readonly ConcurrentDictionary<QualifiedKey, bool> _unsettled = new();
     private Session? _session;
     private readonly string _path;
 
@@ -36,22 +50,8 @@ public sealed class Transaction
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The entry; null if the key does not exist.</returns>
-    public async Task<Entry<T>?> GetAsync<T>(
-        Keyspace<T> keyspace,
-        Key key,
-        CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        _session ??= keyspace.Session;
-        return keyspace.ReadEntry(
-            key,
-            await _transport.SendAsync(
-                Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name),
-                cancellationToken
-            )
-        );
-    }
+    public Task<Entry<T>?> GetAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
+        ValueFormatException.AsReleasedAsync(ReadAsync(keyspace, key, cancellationToken));
 
     /// <summary>Reads keys in their order.</summary>
     /// <typeparam name="T">Type of the values.</typeparam>
@@ -63,7 +63,10 @@ public sealed class Transaction
         _session ??= keyspace.Session;
         return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path =>
             Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
-        );
+        )
+        {
+            InTurn = send => _calls.ScanAsync(keyspace.Name, send),
+        };
     }
 
     /// <summary>Stores a value at the commit.</summary>
@@ -73,42 +76,32 @@ public sealed class Transaction
     /// <param name="value">The value.</param>
     /// <param name="ttl">The key disappears this long after the commit; null for never.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task PutAsync<T>(
+    public Task PutAsync<T>(
         Keyspace<T> keyspace,
         Key key,
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        _session ??= keyspace.Session;
-        var blob = keyspace.Format.Write(value);
-        (
-            await _transport.SendAsync(
-                Ask(HttpMethod.Put, Call.WithTimeToLive(PathOf(keyspace, key), ttl), blob.Bytes, blob.MediaType)
-                    .Named("put", keyspace.Name),
-                cancellationToken
-            )
-        ).Require();
-    }
+    ) =>
+        WriteAsync(
+            keyspace,
+            key,
+            "put",
+            path =>
+            {
+                var blob = keyspace.Format.Write(key, value);
+                return Ask(HttpMethod.Put, Call.WithTimeToLive(path, ttl), blob.Bytes, blob.MediaType);
+            },
+            cancellationToken
+        );
 
     /// <summary>Deletes a key at the commit, whether or not it exists.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async Task DeleteAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        _session ??= keyspace.Session;
-        (
-            await _transport.SendAsync(
-                Ask(HttpMethod.Delete, PathOf(keyspace, key)).Named("delete", keyspace.Name),
-                cancellationToken
-            )
-        ).Require();
-    }
+    public Task DeleteAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
+        WriteAsync(keyspace, key, "delete", path => Ask(HttpMethod.Delete, path), cancellationToken);
 
     internal static async Task<Transaction> BeginAsync(
         Transport transport,
@@ -140,7 +133,73 @@ public sealed class Transaction
         );
     }
 
-    internal async Task CommitAsync(CancellationToken cancellationToken) =>
+    /// <summary>Runs the delegate, waits for its calls, and commits.</summary>
+    internal async Task<T> RunAsync<T>(Func<Transaction, Task<T>> work, CancellationToken cancellationToken)
+    {
+        T result;
+        try
+        {
+            result = await _calls.RunAsync(() => work(this), cancellationToken);
+        }
+        catch
+        {
+            await RollBackAsync();
+            throw;
+        }
+
+        await CommitAsync(cancellationToken);
+        return result;
+    }
+
+    /// <summary>The read for new methods.</summary>
+    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    internal async Task<Entry<T>?> ReadAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        _session ??= keyspace.Session;
+        var call = Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name);
+        return await _calls.ReadAsync(keyspace.Name, key.ToBase64(), async () =>
+            keyspace.ReadEntry(key, await _transport.SendAsync(call, cancellationToken))
+        );
+    }
+
+    /// <summary>Every write goes through here. It makes its request at once, because the value can change.</summary>
+    private async Task WriteAsync<T>(
+        Keyspace<T> keyspace,
+        Key key,
+        string operation,
+        Func<string, Call> ask,
+        CancellationToken cancellationToken
+    )
+    {
+        var call = _calls.Prepare(() =>
+        {
+            ArgumentNullException.ThrowIfNull(keyspace);
+            return ask(PathOf(keyspace, key)).Named(operation, keyspace.Name);
+        });
+        _session ??= keyspace.Session;
+        await _calls.WriteAsync(keyspace.Name, key.ToBase64(), () =>
+            SendAsync(call, new(keyspace.Name, key), cancellationToken)
+        );
+    }
+
+    private async Task SendAsync(Call write, QualifiedKey key, CancellationToken cancellationToken)
+    {
+        // The late attempt would replace this write. The transaction runs again, as after any conflict.
+        if (_unsettled.ContainsKey(key))
+        {
+            const string Detail = "An earlier write of the key was sent twice, and could still overtake this one.";
+            throw new GrainDbException(
+                new Failure(Failure.TransactionConflict, Outcome.NotApplied, Detail) { Keys = [key] }
+            );
+        }
+
+        (await _transport.SendAsync(write, cancellationToken)).Require();
+        if (write.MayArriveAgain)
+            _unsettled[key] = true;
+    }
+
+    private async Task CommitAsync(CancellationToken cancellationToken) =>
         (
             await _transport.SendAsync(
                 Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true)
@@ -152,7 +211,7 @@ public sealed class Transaction
     /// <summary>
     /// Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.
     /// </summary>
-    internal Task RollBackAsync() =>
+    private Task<Answer> RollBackAsync() =>
         _transport.TryAsync(Ask(HttpMethod.Post, $"{_path}/rollback"), RollbackLimit, CancellationToken.None);
 
     private string PathOf<T>(Keyspace<T> keyspace, Key key) => key.PathBelow($"{_path}/kv", keyspace.Name);

@@ -98,7 +98,7 @@ public sealed class TransactionRequest
     public TransactionRequest Put<T>(Keyspace<T> keyspace, Key key, T value, TimeSpan? ttl = null)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        return PutBytes(keyspace, key, keyspace.Format.Write(value), ttl);
+        return PutBytes(keyspace, key, keyspace.Format.Write(key, value), ttl);
     }
 
     internal TransactionRequest PutBytes<T>(Keyspace<T> keyspace, Key key, Blob blob, TimeSpan? ttl)

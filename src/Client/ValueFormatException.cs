@@ -1,3 +1,6 @@
+using System.Text.Json;
+using GrainDb.Shared.Values;
+
 namespace GrainDb.Client;
 
 /// <summary>
@@ -6,12 +9,25 @@ namespace GrainDb.Client;
 /// </summary>
 public sealed class ValueFormatException : FormatException
 {
-    internal ValueFormatException(Key key, string? cursor, Exception inner)
-        : base($"The value of '{key}' has another type: {inner.Message}", inner) => (Key, Cursor) = (key, cursor);
+    internal ValueFormatException(Key key, Type type, string? cursor, JsonException inner)
+        : base(ValueJson.HasOtherType(key.Quoted, type, inner), inner) => (Key, Cursor) = (key, cursor);
 
     /// <summary>The key.</summary>
     public Key Key { get; }
 
-    /// <summary>Where a watch goes on after this change; null for an entry of a scan.</summary>
+    /// <summary>Where a watch goes on after this change; null for other reads.</summary>
     public string? Cursor { get; }
+
+    /// <summary>Only for the released methods that throw <see cref="JsonException"/> instead.</summary>
+    internal static async Task<T> AsReleasedAsync<T>(Task<T> read)
+    {
+        try
+        {
+            return await read;
+        }
+        catch (ValueFormatException exception)
+        {
+            throw ValueJson.AsReleased(exception);
+        }
+    }
 }

@@ -1,5 +1,8 @@
 using System.Text;
+using System.Text.Unicode;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Shared;
 
 namespace GrainDb.Server;
 
@@ -20,7 +23,14 @@ internal static class KeyText
         return Strict.GetBytes(key);
     }
 
-    public static string Decode(ReadOnlyMemory<byte> key) => Strict.GetString(key.Span);
+    public static string Decode(ReadOnlyMemory<byte> key) =>
+        Utf8.IsValid(key.Span)
+            ? Strict.GetString(key.Span)
+            : throw new DecoderFallbackException(
+                $"The key {ErrorText.Quote(key.Span)} is not UTF-8.",
+                key.ToArray(),
+                index: 0
+            );
 
     public static KeyWrite Deletion(string key) =>
         new(Encode(key), WriteKind.Delete, Value: default, ContentType: "", WriteCondition.None, TimeToLive: null);
@@ -29,10 +39,12 @@ internal static class KeyText
     {
         var start = Encode(prefix);
         if (start.Length > KeyLimits.MaxKeyBytes)
-            throw new ArgumentException(
-                $"the prefix has {start.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}",
-                nameof(prefix)
-            );
+        {
+            var detail = $"the prefix has {start.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}";
+            var refusal = new GrainDbException(Failure.NotApplied(ErrorCode.KeyTooLarge, detail));
+            throw new ArgumentException(refusal.Message, nameof(prefix), refusal);
+        }
+
         return new(
             start,
             ScanQuery.EndOfPrefix(start),

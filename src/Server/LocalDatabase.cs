@@ -5,6 +5,7 @@ using GrainDb.Api.Keyspaces;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
 
@@ -31,8 +32,7 @@ public sealed class LocalDatabase
     public LocalKeyspace<byte[]> Keyspace(string name) => new(_node, name, Bytes);
 
     /// <summary>A keyspace whose values are stored as JSON, with names in camel case.</summary>
-    public LocalKeyspace<T> Keyspace<T>(string name) =>
-        Keyspace(name, (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T)));
+    public LocalKeyspace<T> Keyspace<T>(string name) => Keyspace(name, ValueJson.Reflect<T>());
 
     /// <summary>A keyspace whose values are stored as JSON, as <paramref name="type"/> describes them.</summary>
     public LocalKeyspace<T> Keyspace<T>(string name, JsonTypeInfo<T> type)
@@ -43,7 +43,7 @@ public sealed class LocalDatabase
             name,
             new(
                 "application/json",
-                value => JsonSerializer.SerializeToUtf8Bytes(value, type),
+                value => ValueJson.Write(value, type),
                 stored => JsonSerializer.Deserialize(stored.Span, type)!
             )
         );
@@ -98,8 +98,8 @@ public sealed class LocalDatabase
 #pragma warning disable RS0026 // Overloads with optional parameters: their first parameters tell them apart.
     /// <summary>
     /// Runs reads and writes of any keys that take effect together. After a conflict <b>the whole delegate runs
-    /// again</b>, so it should do nothing else that lasts. If it throws, nothing is written. Called from a grain, it
-    /// runs in that grain.
+    /// again</b>, so it should do nothing else that lasts. If it throws, or one of its writes fails, nothing is
+    /// written. Called from a grain, it runs in that grain.
     /// </summary>
     /// <param name="work">What to do in the transaction, within 30 s.</param>
     /// <param name="isolation">Null for the strictest default of the keyspaces that it touches.</param>

@@ -190,15 +190,27 @@ public sealed partial class LocalKeyspace<T>
             )
         );
 
-    private async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken) =>
-        NodeAccess.Require(
-            await _node.RunAsync(
-                () => _node.Transactions.TransactAsync(request, _node.Timeout, cancellationToken),
-                cancellationToken
-            )
+    private async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken)
+    {
+        var result = await _node.RunAsync(
+            () => _node.Transactions.TransactAsync(request, _node.Timeout, cancellationToken),
+            cancellationToken
         );
 
-    /// <returns>The number of rows that the batch had.</returns>
+        // The store does not say which key is beyond a bound. The most extreme one certainly is.
+        var keys = request.Writes.Select(write => write.Write.Key).Concat(request.Reads.Select(read => read.Start));
+        return NodeAccess.Require(
+            result.Failure?.Code switch
+            {
+                ErrorCode.InvalidKey => NodeAccess.About(result, Name, keys.MinBy(key => key.Length)),
+                ErrorCode.KeyTooLarge => NodeAccess.About(result, Name, keys.MaxBy(key => key.Length)),
+                ErrorCode.ValueTooLarge when request.Writes.MaxBy(write => write.Write.Value.Length) is { } largest =>
+                    NodeAccess.About(result, Name, largest.Write.Key),
+                _ => result,
+            }
+        );
+    }
+
     private async Task<int> StoreAsync(RowBatch<string, KeyWrite> batch, CancellationToken cancellationToken)
     {
         var count = batch.Count;

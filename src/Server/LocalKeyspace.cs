@@ -18,7 +18,7 @@ public sealed partial class LocalKeyspace<T>
     internal LocalKeyspace(NodeAccess node, string name, EntryFormat<T> format)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        (_node, Name, Format) = (node, name, format);
+        (_node, Name, Format) = (node, name, format.In(name));
     }
 
     /// <summary>Its name.</summary>
@@ -28,7 +28,7 @@ public sealed partial class LocalKeyspace<T>
 
     /// <summary>Reads a key, and sees every acknowledged write. Returns null if the key does not exist.</summary>
     public async ValueTask<LocalEntry<T>?> GetAsync(string key, CancellationToken cancellationToken = default) =>
-        Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
+        Format.ReadAsReleased(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
 
     /// <summary>Tells whether a key exists, whatever the type of its value is.</summary>
     public async ValueTask<bool> ExistsAsync(string key, CancellationToken cancellationToken = default) =>
@@ -43,7 +43,7 @@ public sealed partial class LocalKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => NodeAccess.Require(await WriteAsync(Format.Put(key, value, ttl), cancellationToken)).Version;
+    ) => NodeAccess.Require(await WriteAsync(Format.PutAsReleased(key, value, ttl), cancellationToken)).Version;
 
     /// <summary>Like <see cref="PutAsync"/>, but returns null and stores nothing if the key exists.</summary>
     public Task<Timestamp?> TryAddAsync(
@@ -51,7 +51,12 @@ public sealed partial class LocalKeyspace<T>
         T value,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.NotExists, Timestamp.Zero), cancellationToken);
+    ) =>
+        TryWriteAsync(
+            Format.PutAsReleased(key, value, ttl),
+            new(ConditionKind.NotExists, Timestamp.Zero),
+            cancellationToken
+        );
 
     /// <summary>
     /// Like <see cref="PutAsync"/>, but returns null and stores nothing unless the key has this version.
@@ -62,7 +67,12 @@ public sealed partial class LocalKeyspace<T>
         Timestamp version,
         TimeSpan? ttl = null,
         CancellationToken cancellationToken = default
-    ) => TryWriteAsync(Format.Put(key, value, ttl), new(ConditionKind.VersionEquals, version), cancellationToken);
+    ) =>
+        TryWriteAsync(
+            Format.PutAsReleased(key, value, ttl),
+            new(ConditionKind.VersionEquals, version),
+            cancellationToken
+        );
 
     /// <summary>
     /// Reads a key, and stores what a function makes of it, unless somebody has changed it meanwhile. Then <b>the
@@ -88,7 +98,7 @@ public sealed partial class LocalKeyspace<T>
         var began = Stopwatch.GetTimestamp();
         for (var round = 0; ; round++)
         {
-            var found = await GetAsync(key, cancellationToken);
+            var found = await ReadAsync(key, cancellationToken);
             var value = change(found);
             // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
             var lifetime = found switch
@@ -149,9 +159,14 @@ public sealed partial class LocalKeyspace<T>
         await foreach (var page in ReadPagesAsync(KeyText.FirstPage(prefix), cancellationToken))
         {
             foreach (var row in page.Items)
-                yield return Format.Read(row);
+                yield return Format.ReadAsReleased(row);
         }
     }
+
+    /// <summary>The read for new methods.</summary>
+    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    internal async ValueTask<LocalEntry<T>?> ReadAsync(string key, CancellationToken cancellationToken) =>
+        Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
 
     private async Task<Timestamp?> TryWriteAsync(
         KeyWrite write,
@@ -168,7 +183,12 @@ public sealed partial class LocalKeyspace<T>
         // The store gives the write an id, by which it repeats it if its leader dies.
         var options = new WriteOptions(WriteLevel.Quorum, Idempotency: null);
         return _node.RunAsync(
-            () => _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken),
+            async () =>
+                NodeAccess.About(
+                    await _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken),
+                    Name,
+                    write.Key
+                ),
             cancellationToken
         );
     }

@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
 
@@ -248,13 +248,12 @@ public sealed class LocalSagas
         return ActAsync(id, new(SagaCommandKind.Close, null, Actor, reason, default), cancellationToken);
     }
 
-    private static byte[] ToJson<T>(T value) =>
-        ToJson(value, (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T)));
+    private static byte[] ToJson<T>(T value) => ToJson(value, ValueJson.Reflect<T>());
 
     private static byte[] ToJson<T>(T value, JsonTypeInfo<T> type)
     {
         ArgumentNullException.ThrowIfNull(type);
-        return JsonSerializer.SerializeToUtf8Bytes(value, type);
+        return ValueJson.Write(value, type);
     }
 
     private static SagaCommand Signal(string name, byte[] value)

@@ -1,15 +1,20 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Shared;
 
 namespace GrainDb.Server;
 
 /// <summary>
-/// One attempt of a transaction. It reads one snapshot and its own writes. Await each call, and let its exceptions
-/// pass.
+/// One attempt of a transaction. It reads one snapshot and its own writes. The commit waits for every call, also one
+/// that is not awaited. Calls of one key take effect in their order. After a write has failed nothing commits, even if
+/// the delegate catches the exception.
 /// </summary>
 public sealed class LocalTransaction
 {
+    private readonly TransactionCalls _calls = new(detail => new GrainDbException(
+        Failure.NotApplied(ErrorCode.TransactionExpired, detail)
+    ));
     private readonly NodeAccess _node;
     private readonly TransactionId _id;
     private readonly CancellationToken _cancellation;
@@ -21,11 +26,10 @@ public sealed class LocalTransaction
     public async Task<LocalEntry<T>?> GetAsync<T>(LocalKeyspace<T> keyspace, string key)
     {
         ArgumentNullException.ThrowIfNull(keyspace);
-        var result = await _node.RunAsync(
-            () => _node.Transactions.ReadAsync(_id, keyspace.Name, KeyText.Encode(key), _node.Timeout, _cancellation),
-            _cancellation
+        ArgumentNullException.ThrowIfNull(key);
+        return await _calls.ReadAsync(keyspace.Name, key, async () =>
+            keyspace.Format.ReadAsReleased(key, await FetchAsync(keyspace.Name, key))
         );
-        return keyspace.Format.Read(key, NodeAccess.Require(result));
     }
 
     /// <summary>Reads the keys with a prefix.</summary>
@@ -35,12 +39,9 @@ public sealed class LocalTransaction
         var query = KeyText.FirstPage(prefix);
         do
         {
-            var page = await _node.RunAsync(
-                () => _node.Transactions.ScanAsync(_id, keyspace.Name, query, _node.Timeout, _cancellation),
-                _cancellation
-            );
-            foreach (var row in NodeAccess.Require(page).Items)
-                yield return keyspace.Format.Read(row);
+            var page = await _calls.ScanAsync(keyspace.Name, () => ReadPageAsync(keyspace.Name, query));
+            foreach (var row in page.Items)
+                yield return keyspace.Format.ReadAsReleased(row);
             query = query with { ResumeKey = page.ResumeKey };
         } while (query.ResumeKey is not null);
     }
@@ -48,18 +49,12 @@ public sealed class LocalTransaction
     /// <summary>
     /// Stores a value at the commit. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.
     /// </summary>
-    public Task PutAsync<T>(LocalKeyspace<T> keyspace, string key, T value, TimeSpan? ttl = null)
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        return WriteAsync(keyspace.Name, keyspace.Format.Put(key, value, ttl));
-    }
+    public Task PutAsync<T>(LocalKeyspace<T> keyspace, string key, T value, TimeSpan? ttl = null) =>
+        WriteAsync(keyspace, key, () => keyspace.Format.PutAsReleased(key, value, ttl));
 
     /// <summary>Deletes a key at the commit.</summary>
-    public Task DeleteAsync<T>(LocalKeyspace<T> keyspace, string key)
-    {
-        ArgumentNullException.ThrowIfNull(keyspace);
-        return WriteAsync(keyspace.Name, KeyText.Deletion(key));
-    }
+    public Task DeleteAsync<T>(LocalKeyspace<T> keyspace, string key) =>
+        WriteAsync(keyspace, key, () => KeyText.Deletion(key));
 
     /// <summary>Begins a transaction, runs the work on the caller's scheduler, and commits.</summary>
     internal static async Task<T> AttemptAsync<T>(
@@ -86,7 +81,8 @@ public sealed class LocalTransaction
         T result;
         try
         {
-            result = await work(new LocalTransaction(node, id, cancellationToken));
+            var transaction = new LocalTransaction(node, id, cancellationToken);
+            result = await transaction._calls.RunAsync(() => work(transaction), cancellationToken);
         }
         catch
         {
@@ -107,7 +103,43 @@ public sealed class LocalTransaction
         return result;
     }
 
-    private async Task WriteAsync(string keyspace, KeyWrite write)
+    /// <summary>The read for new methods.</summary>
+    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    internal Task<LocalEntry<T>?> ReadAsync<T>(LocalKeyspace<T> keyspace, string key) =>
+        _calls.ReadAsync(keyspace.Name, key, async () =>
+            keyspace.Format.Read(key, await FetchAsync(keyspace.Name, key))
+        );
+
+    private async Task<ReadResult> FetchAsync(string keyspace, string key)
+    {
+        var bytes = KeyText.Encode(key);
+        var result = await _node.RunAsync(
+            () => _node.Transactions.ReadAsync(_id, keyspace, bytes, _node.Timeout, _cancellation),
+            _cancellation
+        );
+        return NodeAccess.Require(NodeAccess.About(result, keyspace, bytes));
+    }
+
+    private async Task<ScanResult> ReadPageAsync(string keyspace, ScanQuery query) =>
+        NodeAccess.Require(
+            await _node.RunAsync(
+                () => _node.Transactions.ScanAsync(_id, keyspace, query, _node.Timeout, _cancellation),
+                _cancellation
+            )
+        );
+
+    /// <summary>Every write goes through here. It encodes its value at once, because the value can change.</summary>
+    private Task WriteAsync<T>(LocalKeyspace<T> keyspace, string key, Func<KeyWrite> encode)
+    {
+        var write = _calls.Prepare(() =>
+        {
+            ArgumentNullException.ThrowIfNull(keyspace);
+            return encode();
+        });
+        return _calls.WriteAsync(keyspace.Name, key, () => SendAsync(keyspace.Name, write));
+    }
+
+    private async Task SendAsync(string keyspace, KeyWrite write)
     {
         if (
             await _node.RunAsync(
@@ -116,6 +148,6 @@ public sealed class LocalTransaction
             ) is
             { } failure
         )
-            throw new GrainDbException(failure);
+            throw new GrainDbException(NodeAccess.About(failure, keyspace, write.Key));
     }
 }

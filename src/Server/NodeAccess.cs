@@ -4,6 +4,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Shared;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Server;
@@ -53,20 +54,28 @@ internal sealed class NodeAccess(
             cancellationToken
         );
 
+    /// <summary>Adds the key of a call to its result, if that is a failure about the key.</summary>
+    public static T About<T>(T result, string keyspace, ReadOnlyMemory<byte> key)
+        where T : IFailable<T> =>
+        result.Failure is { } failure
+        && failure.Keys.All(named => named.Keyspace.Length == 0)
+        && ErrorText.IsAboutKey(GrainDbException.NameOf(failure.Code))
+            ? T.Failed(failure with { Keys = [new(keyspace, key)] })
+            : result;
+
     /// <summary>Reads on the caller's thread, because a local leader answers at once.</summary>
     public async ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken)
     {
         await EnterAsync(cancellationToken);
-        return Require(
-            await keys.ReadAsync(
-                keyspace,
-                key,
-                Timestamp.Zero,
-                ReadConsistency.Linearizable,
-                timeout,
-                cancellationToken
-            )
+        var result = await keys.ReadAsync(
+            keyspace,
+            key,
+            Timestamp.Zero,
+            ReadConsistency.Linearizable,
+            timeout,
+            cancellationToken
         );
+        return Require(About(result, keyspace, key));
     }
 
     /// <summary>

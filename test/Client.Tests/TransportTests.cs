@@ -244,6 +244,62 @@ public sealed class TransportTests : IDisposable
     }
 
     [Fact]
+    public async Task A_transaction_runs_again_if_an_unanswered_write_could_overtake_the_next_one_of_its_key()
+    {
+        _script.Then(Begin).Then(Break).Then(Store).Then(Store); // a put that is sent twice, and the rollback
+        _script.Then(Begin).Always(Store);
+        var keyspace = _client.Keyspace("default");
+
+        await _client.TransactAsync(
+            async txn =>
+            {
+                await txn.PutAsync(keyspace, "key", "old", cancellationToken: Ending);
+                await txn.PutAsync(keyspace, "key", "new", cancellationToken: Ending);
+            },
+            cancellationToken: Ending
+        );
+
+        Assert.Equal(
+            ["old", "old", "old", "new"],
+            _script.Seen.Select(request => request.Body).Where(body => body is "old" or "new")
+        );
+    }
+
+    [Fact]
+    public async Task An_error_names_a_key_of_any_bytes_on_one_line()
+    {
+        _script.Always(() => Problem(HttpStatusCode.BadRequest, "invalid_request", "notApplied", isRetryable: false));
+        (Key Key, string Shown)[] keys =
+        [
+            ("a/b%2F?\n", @"'a/b%2F?\u000A'"),
+            (new(new byte[] { 0xFF }), "base64:_w"),
+            ("..", "'..'"),
+        ];
+
+        foreach (var (key, shown) in keys)
+        {
+            var refused = await Assert.ThrowsAsync<GrainDbException>(() =>
+                _client.Counters("hits").IncrementAsync(key, cancellationToken: Ending)
+            );
+
+            Assert.Equal([new("hits", key)], refused.Keys);
+            Assert.Equal($"It failed. (invalid_request, NotApplied) Key: {shown} in hits.", refused.Message);
+        }
+    }
+
+    [Fact]
+    public void A_fake_can_throw_what_the_client_would()
+    {
+        var fake = new GrainDbException("unavailable", Outcome.Unknown, "It failed.");
+
+        Assert.Equal(
+            ("unavailable", Outcome.Unknown, "It failed.", 0),
+            (fake.Code, fake.Outcome, fake.Detail, fake.Keys.Count)
+        );
+        Assert.Equal("It failed. (unavailable, Unknown)", fake.Message);
+    }
+
+    [Fact]
     public async Task An_answer_of_a_proxy_is_told_from_one_of_the_database()
     {
         _script.Always(() =>

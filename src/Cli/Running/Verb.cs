@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Client;
+using GrainDb.Shared;
 
 namespace GrainDb.Cli.Running;
 
@@ -50,13 +51,15 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <returns>An <see cref="ExitCode"/>.</returns>
     protected abstract Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken);
 
+    private static string KeysOf(GrainDbException failed) => ErrorText.List([.. failed.Keys]);
+
     private static (int Code, string Message) Explain(Exception exception) =>
         exception switch
         {
             VerbException ended => (ended.Code, ended.Message),
             GrainDbException { Outcome: not Outcome.NotApplied } failed => (
                 ExitCode.OutcomeUnknown,
-                $"{failed.Detail} ({failed.Code}) The request may have taken effect."
+                $"{failed.Detail} ({failed.Code}){KeysOf(failed)} The request may have taken effect."
             ),
             GrainDbException { Code: "no_answer" } failed => (
                 ExitCode.Failed,
@@ -67,7 +70,7 @@ internal abstract class Verb(string name, string description) : Command(name, de
                 ExitCode.Failed,
                 $"The API key in {CommonOptions.KeyVariable} is missing, wrong, expired or revoked. ({failed.Code})"
             ),
-            GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code})"),
+            GrainDbException failed => (ExitCode.Failed, $"{failed.Detail} ({failed.Code}){KeysOf(failed)}"),
             // The client checks addresses and headers before it sends anything.
             ArgumentException wrong => (
                 ExitCode.WrongInput,

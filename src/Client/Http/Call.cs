@@ -47,6 +47,9 @@ internal sealed class Call
     /// <summary>Whether it changes what others see.</summary>
     public bool IsWrite { get; private init; }
 
+    /// <summary>Whether an attempt had an unknown outcome. It may lie in a node that hangs, and arrive later.</summary>
+    public bool MayArriveAgain { get; set; }
+
     /// <summary>Whether the client drew its idempotency key, so that nobody repeats it after the time limit.</summary>
     private bool HasDrawnKey { get; init; }
 

@@ -19,6 +19,9 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     public const string TransactionConflict = "txn_conflict";
     public const string TransactionExpired = "txn_expired";
 
+    /// <summary>The keys that it is about.</summary>
+    public IReadOnlyList<QualifiedKey> Keys { get; init; } = [];
+
     /// <summary>Whether the same request can succeed later.</summary>
     public bool IsTemporary { get; init; }
 
@@ -51,6 +54,10 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
         {
             return new(code, OutcomeOf(problem.Outcome), problem.Detail ?? code)
             {
+                Keys =
+                [
+                    .. (problem.Keys ?? []).Select(named => new QualifiedKey(named.Keyspace ?? "", named.ReadKey())),
+                ],
                 IsTemporary = problem.Retryable,
                 RetryAfter = retryAfter,
                 IsOfEndpoint = isOfEndpoint,

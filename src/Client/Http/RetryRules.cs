@@ -35,6 +35,7 @@ internal static class RetryRules
     /// </summary>
     public static Failure Conclude(Failure last, Call call, bool isEarlierUnknown)
     {
+        last = RequestKeys.AddTo(last, call);
         if (!call.IsWrite)
             return last with { Outcome = Outcome.NotApplied };
         return

@@ -100,6 +100,7 @@ internal sealed class Transport : IDisposable
             if (!RetryRules.MayRepeat(failure, call.IsInTransaction))
                 return answer.With(RetryRules.Conclude(failure, call, isUnknown));
 
+            call.MayArriveAgain |= failure.Outcome == Outcome.Unknown;
             isUnknown |= call.IsWrite && failure.Outcome == Outcome.Unknown;
             var pause = RetryRules.PauseAfter(failure, attempts, _endpoints.Count);
             var mayWait = _time.GetElapsedTime(began) + pause < Timeout;

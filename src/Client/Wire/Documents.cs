@@ -7,7 +7,13 @@ using System.Text.Json.Serialization;
 namespace GrainDb.Client.Wire;
 
 /// <summary>An error of the server.</summary>
-internal sealed record ProblemDocument(string? Code, string? Outcome, string? Detail, bool Retryable);
+internal sealed record ProblemDocument(
+    string? Code,
+    string? Outcome,
+    string? Detail,
+    bool Retryable,
+    List<RowDocument>? Keys
+);
 
 /// <summary>The kind of a keyspace.</summary>
 internal sealed record KeyspaceDocument(string Family, string? Conflict);
@@ -51,11 +57,13 @@ internal sealed record TransactDocument(
 internal sealed record FailedCheck(int Index);
 
 /// <summary>
-/// A row of a scan or a history, a change, or a result of a transaction. All of them write keys and values in the same
-/// way.
+/// A row of a scan or a history, a change, a result of a transaction, or a key of an error. All of them write keys and
+/// values in the same way.
 /// </summary>
 internal sealed record RowDocument
 {
+    public string? Keyspace { get; init; }
+
     public string? Key { get; init; }
 
     public string? Key64 { get; init; }
@@ -88,17 +96,8 @@ internal sealed record RowDocument
         new(key, ReadValue(key, format), Version ?? "", ExpiresAt);
 
     /// <exception cref="ValueFormatException">It has another type.</exception>
-    public T ReadValue<T>(Key key, ValueFormat<T> format, string? cursor = null)
-    {
-        try
-        {
-            return format.Read(ReadValue());
-        }
-        catch (JsonException exception)
-        {
-            throw new ValueFormatException(key, cursor, exception);
-        }
-    }
+    public T ReadValue<T>(Key key, ValueFormat<T> format, string? cursor = null) =>
+        format.Read(key, ReadValue(), cursor);
 
     public Blob ReadValue() => new(ReadBytes(), ContentType ?? "application/octet-stream");
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Client.Wire;
 
@@ -30,7 +31,24 @@ internal static class JsonMembers
         }
         catch (JsonException exception)
         {
-            throw new ValueFormatException(key, cursor: null, exception);
+            throw new ValueFormatException(key, typeof(T), cursor: null, exception);
+        }
+        catch (NotSupportedException refusal)
+        {
+            throw ValueJson.CannotRead(key.Quoted, typeof(T), refusal);
+        }
+    }
+
+    /// <exception cref="NotSupportedException">The value would not come back.</exception>
+    public static void WriteValue<T>(this Utf8JsonWriter json, Key key, T value, JsonTypeInfo<T> type)
+    {
+        try
+        {
+            ValueJson.Write(json, value, type);
+        }
+        catch (NotSupportedException refusal)
+        {
+            throw ValueJson.CannotStore(key.Quoted, refusal);
         }
     }
 

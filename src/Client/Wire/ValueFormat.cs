@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Shared.Values;
 
 namespace GrainDb.Client.Wire;
 
@@ -15,6 +16,49 @@ internal abstract class ValueFormat<T>
     public abstract Blob Write(T value);
 
     public abstract T Read(Blob stored);
+
+    /// <exception cref="NotSupportedException">The value would not come back. The message names the key.</exception>
+    public Blob Write(Key key, T value)
+    {
+        try
+        {
+            return Write(value);
+        }
+        catch (NotSupportedException refusal)
+        {
+            throw ValueJson.CannotStore(key.Quoted, refusal);
+        }
+    }
+
+    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    public T Read(Key key, Blob stored, string? cursor = null)
+    {
+        try
+        {
+            return Read(stored);
+        }
+        catch (JsonException cause)
+        {
+            throw new ValueFormatException(key, typeof(T), cursor, cause);
+        }
+        catch (NotSupportedException refusal)
+        {
+            throw ValueJson.CannotRead(key.Quoted, typeof(T), refusal);
+        }
+    }
+
+    /// <summary>Only for the released methods that throw <see cref="JsonException"/> instead.</summary>
+    public T ReadAsReleased(Key key, Blob stored)
+    {
+        try
+        {
+            return Read(key, stored);
+        }
+        catch (ValueFormatException exception)
+        {
+            throw ValueJson.AsReleased(exception);
+        }
+    }
 }
 
 /// <summary>Values that are bytes already.</summary>
@@ -30,7 +74,7 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 /// <summary>Values as JSON.</summary>
 internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
 {
-    public override Blob Write(T value) => new(JsonSerializer.SerializeToUtf8Bytes(value, type), "application/json");
+    public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");
 
     public override T Read(Blob stored) => JsonSerializer.Deserialize(stored.Bytes.Span, type)!;
 }

@@ -116,7 +116,7 @@ internal sealed class BackupSteps(
         {
             throw BackupFailures.Of(
                 exception.Failure.Code,
-                $"keyspace '{name}' cannot be read: {exception.Message}; "
+                $"keyspace '{name}' cannot be read: {exception.AsDetail()}; "
                     + "to save the others, name it in leaveOut (--leave-out)"
             );
         }

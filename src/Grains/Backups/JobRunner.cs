@@ -71,7 +71,7 @@ internal sealed class JobRunner(
 
             // If this write fails too, the job ends by its silence.
             await run.FailAsync(
-                isExpected ? exception.Message : $"an unexpected error; the log of node {node.Name} has it"
+                isExpected ? exception.AsDetail() : $"an unexpected error; the log of node {node.Name} has it"
             );
         }
     }

@@ -117,7 +117,7 @@ internal sealed class RangeReading(
             catch (Exception exception)
             {
                 owner.End(
-                    Failure.NotApplied(ErrorCode.Internal, $"range {range.Id} cannot be read: {exception.Message}")
+                    Failure.NotApplied(ErrorCode.Internal, $"range {range.Id} cannot be read: {exception.AsDetail()}")
                 );
                 return;
             }

@@ -398,7 +398,7 @@ internal sealed class KeyspaceCatalog(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );
         if (cancellationToken.IsCancellationRequested || budget.IsOver)
-            throw Unfinished($"{unfinished}: {exception.Message}");
+            throw Unfinished($"{unfinished}: {exception.AsDetail()}");
     }
 
     private async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(

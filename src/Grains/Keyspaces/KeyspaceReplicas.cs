@@ -106,7 +106,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
         catch (Exception exception)
             when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
-            return $"node {name} did not make its replicas: {exception.Message}";
+            return $"node {name} did not make its replicas: {exception.AsDetail()}";
         }
     }
 

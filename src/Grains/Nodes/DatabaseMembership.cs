@@ -80,7 +80,7 @@ internal sealed class DatabaseMembership(
             {
                 notReady =
                     await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
-                    : exception is GrainDbException ? exception.Message
+                    : exception is GrainDbException ? exception.AsDetail()
                     : $"the meta range does not answer: {exception.WithCauses()}";
             }
 

@@ -64,7 +64,7 @@ internal sealed class LeaderCampaign(
             {
                 Failure = Failure.NotApplied(
                     ErrorCode.Unavailable,
-                    $"range {range} cannot be led now: {exception.Message}"
+                    $"range {range} cannot be led now: {exception.AsDetail()}"
                 ),
             };
         }

@@ -210,7 +210,7 @@ internal sealed class RangeSplits(
         {
             return Failure.Unknown(
                 ErrorCode.OutcomeUnknown,
-                $"range {split.Range} is split, and the meta range does not say so yet: {exception.Message}"
+                $"range {split.Range} is split, and the meta range does not say so yet: {exception.AsDetail()}"
             );
         }
     }

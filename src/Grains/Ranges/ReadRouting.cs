@@ -140,7 +140,7 @@ internal sealed class ReadRouting(
                     ErrorCode.Unavailable,
                     exception is TimeoutException
                         ? $"the replica of range {range.Id} did not answer in time"
-                        : $"the replica of range {range.Id} cannot be reached: {exception.Message}"
+                        : $"the replica of range {range.Id} cannot be reached: {exception.AsDetail()}"
                 )
             );
         }

@@ -29,7 +29,7 @@ public sealed record Failure(
     public TimeSpan? RetryAfter { get; init; }
 
     /// <summary>
-    /// For <see cref="ErrorCode.TransactionConflict"/>: the keys. A range returns routing keys with an empty keyspace.
+    /// The keys that it is about, as of a conflict. A range returns routing keys with an empty keyspace.
     /// </summary>
     [Id(6)]
     public IReadOnlyList<ConflictKey> Keys { get; init; } = [];
