@@ -79,18 +79,21 @@ internal sealed record DataTypeCalls(Transport Transport, string Keyspace, strin
     }
 
     /// <inheritdoc cref="RemoveAsync"/>
-    public async Task DeleteAsync(Key key, CancellationToken cancellationToken)
+    /// <returns>Whether the read found the key.</returns>
+    public async Task<bool> DeleteAsync(Key key, CancellationToken cancellationToken)
     {
-        if (await ReadAsync(key, cancellationToken) is { } found)
-            await WriteAsync(
-                "delete",
-                HttpMethod.Delete,
-                key.PathBelow("/v1/kv", Keyspace),
-                body: null,
-                idempotencyKey: null,
-                found.Context,
-                cancellationToken
-            );
+        if (await ReadAsync(key, cancellationToken) is not { } found)
+            return false;
+        await WriteAsync(
+            "delete",
+            HttpMethod.Delete,
+            key.PathBelow("/v1/kv", Keyspace),
+            body: null,
+            idempotencyKey: null,
+            found.Context,
+            cancellationToken
+        );
+        return true;
     }
 
     private async Task WriteAsync(

@@ -88,6 +88,19 @@ public sealed class EventualKeyspace<T>
             )
         ).Require();
 
+    /// <summary>Reads a key, and deletes the values that it has. What others write at the same time stays.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>Whether the read found a value. Several callers at once can all get true.</returns>
+    public async Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default)
+    {
+        var read = await SendAsync("get", Call.Harmless(HttpMethod.Get, PathOf(key)), cancellationToken);
+        if (read.Failure?.Code == Failure.KeyNotFound)
+            return false;
+        await DeleteAsync(key, read.Require().Header(Call.ContextHeader), cancellationToken);
+        return true;
+    }
+
     /// <summary>
     /// Reads a key, and replaces what it has. A write of somebody else at the same time is not lost: the next update
     /// gets both values. The new value keeps the expiry; of several values, the latest.

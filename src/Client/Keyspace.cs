@@ -199,6 +199,20 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             await _transport.SendAsync(Write(HttpMethod.Delete, key, ttl: null, value: null), cancellationToken)
         ).Require();
 
+    /// <summary>Deletes a key, and tells whether it existed.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <returns>False if the key did not exist. Of several callers at once, only one gets true.</returns>
+    public async Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default)
+    {
+        // Nodes of earlier versions know this condition, but not the header GrainDb-Existed.
+        var answer = await _transport.SendAsync(
+            Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", "*"),
+            cancellationToken
+        );
+        return answer.Failure?.Code != Failure.VersionMismatch && answer.Require() is not null;
+    }
+
     /// <summary>Deletes a key if nobody has changed it.</summary>
     /// <param name="key">The key.</param>
     /// <param name="version">The version that the key must have.</param>

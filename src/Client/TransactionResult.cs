@@ -28,7 +28,7 @@ public sealed class TransactionResult
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
-    /// <returns>The entry; null if the key did not exist. It has no expiry if the request also writes.</returns>
+    /// <returns>The entry; null if the key did not exist.</returns>
     /// <exception cref="ArgumentException">The request did not read the key.</exception>
     public Entry<T>? Get<T>(Keyspace<T> keyspace, Key key)
     {
@@ -37,6 +37,27 @@ public sealed class TransactionResult
             throw new ArgumentException($"The request did not read the key '{key}' of {keyspace.Name}.", nameof(key));
         var row = _document.Results[place];
         return row.Found ? row.ToEntry(key, keyspace.Format) : null;
+    }
+
+    /// <summary>Returns whether a key existed that <see cref="TransactionRequest.Delete"/> deleted.</summary>
+    /// <typeparam name="T">Type of the value.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <exception cref="InvalidOperationException">
+    /// The answer does not say: the transaction is not committed, did not delete the key, or met a node of an earlier
+    /// version.
+    /// </exception>
+    public bool Existed<T>(Keyspace<T> keyspace, Key key)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return
+            IsCommitted
+            && _request.Writes.TryGetValue((keyspace.Name, key), out var place)
+            && _document.Results[_request.Reads.Count + place].Existed is { } existed
+            ? existed
+            : throw new InvalidOperationException(
+                $"The answer does not say whether a delete found the key '{key}' of {keyspace.Name}."
+            );
     }
 
     /// <summary>Returns the number that a key has after <see cref="TransactionRequest.Increment"/>.</summary>

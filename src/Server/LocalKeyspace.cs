@@ -135,6 +135,11 @@ public sealed partial class LocalKeyspace<T>
     public async Task DeleteAsync(string key, CancellationToken cancellationToken = default) =>
         NodeAccess.Require(await WriteAsync(KeyText.Deletion(key), cancellationToken));
 
+    /// <summary>Deletes a key, and returns whether it existed. Of concurrent callers only one gets true.</summary>
+    public async Task<bool> DeleteIfExistsAsync(string key, CancellationToken cancellationToken = default) =>
+        await TryWriteAsync(KeyText.Deletion(key), new(ConditionKind.Exists, Timestamp.Zero), cancellationToken)
+            is not null;
+
     /// <summary>Deletes a key if it has this version, and returns whether it did.</summary>
     public async Task<bool> TryDeleteAsync(
         string key,

@@ -18,6 +18,25 @@ public sealed class DataVerbTests(ClusterFixture fixture)
         Assert.Equal("grüß dich", (await _user.SucceedsAsync("get", "greeting", "--as-of", version)).Text);
     }
 
+    [Theory]
+    [InlineData("default")]
+    [InlineData("carts")]
+    public async Task A_put_keeps_the_expiry_and_a_delete_says_whether_it_deleted(string keyspace)
+    {
+        await PutAsync("-k", keyspace, "kept", "1", "--ttl", "1h");
+        var expiry = (await _user.SucceedsAsync("get", "-k", keyspace, "kept", "--json")).Members("expiresAt")[0];
+
+        await PutAsync("-k", keyspace, "kept", "2", "--ttl", "keep");
+
+        var read = await _user.SucceedsAsync("get", "-k", keyspace, "kept", "--json");
+        Assert.Equal(("2", expiry), (read.Members("value")[0], read.Members("expiresAt")[0]));
+        foreach (var deleted in (string[])["true", "false"])
+        {
+            var run = await _user.SucceedsAsync("delete", "-k", keyspace, "kept", "--json");
+            Assert.Contains($"\"deleted\":{deleted}", run.Text, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task Pipes_carry_any_bytes()
     {

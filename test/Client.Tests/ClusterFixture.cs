@@ -59,9 +59,11 @@ public sealed class ClusterFixture : IAsyncLifetime
     }
 
     /// <summary>Posts JSON to a route that the client has no method for, and returns the answer.</summary>
-    public async Task<string> PostAsync(string path, string json)
+    public async Task<string> PostAsync(string path, string json, string? idempotencyKey = null)
     {
         using var body = new StringContent(json, Encoding.UTF8, "application/json");
+        if (idempotencyKey is not null)
+            body.Headers.Add("Idempotency-Key", idempotencyKey);
         using var response = await Cluster.Nodes[0].Http.PostAsync(new Uri(path, UriKind.Relative), body);
         var answer = await response.Content.ReadAsStringAsync();
         Assert.True(response.IsSuccessStatusCode, answer);

@@ -63,6 +63,15 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task A_delete_tells_whether_the_key_existed()
+    {
+        await _numbers.PutAsync("existed", 1, cancellationToken: Token);
+
+        Assert.True(await _numbers.DeleteIfExistsAsync("existed", Token));
+        Assert.False(await _numbers.DeleteIfExistsAsync("existed", Token));
+    }
+
+    [Fact]
     public async Task A_transaction_that_throws_writes_nothing()
     {
         await _numbers.PutAsync("thrown", 1, cancellationToken: Token);

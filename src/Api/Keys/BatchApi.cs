@@ -153,6 +153,8 @@ internal sealed class BatchApi(
                 step.Write!.Kind == WriteKind.Put ? KeysApi.StatusOfPut(written) : StatusCodes.Status204NoContent
             );
             writer.WriteString("version"u8, written.Version.ToString());
+            if (!step.IsPut)
+                writer.WriteBoolean("existed"u8, written.Existed);
             if (written.IsRepeated)
                 writer.WriteBoolean("replay"u8, value: true);
         }
@@ -163,6 +165,8 @@ internal sealed class BatchApi(
                 step.IsPut ? EventualKeysApi.StatusOfPut(merged) : StatusCodes.Status204NoContent
             );
             writer.WriteString("version"u8, merged.Version.ToString());
+            if (!step.IsPut)
+                writer.WriteBoolean("existed"u8, merged.Existed);
             if (merged.IsRepeated)
                 writer.WriteBoolean("replay"u8, value: true);
             writer.WriteString("context"u8, ContextText.Format(merged.Context));

@@ -111,6 +111,9 @@ public sealed record BatchResultRow(
     string? GcThreshold
 )
 {
+    [Description("Of a delete: whether the key existed.")]
+    public bool? Existed { get; init; }
+
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
 }

@@ -16,6 +16,11 @@ internal static class KeyHeaders
     public const string Session = KeyRequest.SessionHeader;
     public const string Cursor = "GrainDb-Cursor";
     public const string ExpiresAt = "GrainDb-Expires-At";
+    public const string Existed = "GrainDb-Existed";
+
+    /// <summary>Tells whether a DELETE found its key.</summary>
+    public static void SetExisted(IHeaderDictionary headers, bool existed) =>
+        headers[Existed] = existed ? "true" : "false";
 
     public static void SetWritten(IHeaderDictionary headers, WriteResult result, Timestamp session)
     {

@@ -89,6 +89,10 @@ internal static class KeyRoutes
             .WithDescription("Succeeds also if the key does not exist, unless you send If-Match.")
             .WithWriteParameters()
             .WithAnswer(StatusCodes.Status204NoContent, "The key does not exist any longer.")
+            .WithResponseHeader(
+                KeyHeaders.Existed,
+                "true if the key existed, else false. On eventual keyspaces: at the replica that took the delete."
+            )
             .WithWriteHeaders()
             .WithErrors(KeyRouteDocs.WriteErrors);
 

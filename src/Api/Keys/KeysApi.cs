@@ -81,6 +81,7 @@ internal sealed class KeysApi(
             return result.Failure;
 
         context.Response.StatusCode = StatusCodes.Status204NoContent;
+        KeyHeaders.SetExisted(context.Response.Headers, result.Existed);
         KeyHeaders.SetWritten(context.Response.Headers, result, request.Session);
         return null;
     }

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.AspNetCore.Http;
 
@@ -30,17 +31,16 @@ internal static class TransactAnswers
             WriteFailedChecks(writer.Json, body, result.FailedChecks);
 
         writer.Json.WriteStartArray("results"u8);
-        // Stored answers have no expiry. So leave it out with an idempotency key, because a repetition must get the
-        // same answer.
-        var hasExpiry = asked.Idempotency is null;
         foreach (var read in result.Reads)
-            await WriteReadAsync(writer, hasExpiry ? read : WithoutExpiry(read), exact);
+            await WriteReadAsync(writer, read, exact);
         for (var i = 0; result.Committed && i < asked.Writes.Count; i++)
         {
             writer.Json.WriteStartObject();
             writer.Json.WriteString("version"u8, result.CommitTimestamp.ToString());
             if (i < result.Increments.Count && result.Increments[i] is { } value)
                 writer.Json.WriteNumber("value"u8, value);
+            if (i < result.Existed.Count && asked.Writes[i].Write.Kind == WriteKind.Delete)
+                writer.Json.WriteBoolean("existed"u8, result.Existed[i]);
             writer.Json.WriteEndObject();
             await writer.PaceAsync();
         }
@@ -87,13 +87,6 @@ internal static class TransactAnswers
         if (text is not null)
             writer.WriteString(name, text);
     }
-
-    private static TransactFound WithoutExpiry(TransactFound read) =>
-        new()
-        {
-            Item = read.Item is { } item ? item with { ExpiresAt = default } : null,
-            Rows = read.Rows is { } rows ? [.. rows.Select(row => row with { ExpiresAt = default })] : null,
-        };
 
     private static async ValueTask WriteReadAsync(PacedJsonWriter writer, TransactFound read, bool exact)
     {

@@ -27,6 +27,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             Reads = BindAll(Reads, body.Reads, BindRead),
             Writes = BindAll(Writes, body.Writes, BindWrite),
             Idempotency = idempotency,
+            ReportsExisted = true,
         };
         if (!request.AsOf.IsZero && request.Writes.Count > 0)
             throw BadInput.Request("asOf and writes exclude each other, because the past cannot be changed.");

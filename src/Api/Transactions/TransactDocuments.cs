@@ -47,8 +47,9 @@ public sealed record TransactResultRow(
     IReadOnlyList<ScanRow>? Items
 )
 {
-    [Description(
-        "Of a read: when the key expires, RFC 3339. Absent for never, and in requests with an Idempotency-Key."
-    )]
+    [Description("Of a delete: whether the key existed. It can be absent while the cluster is being upgraded.")]
+    public bool? Existed { get; init; }
+
+    [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
 }

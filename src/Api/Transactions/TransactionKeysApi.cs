@@ -65,21 +65,7 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
     public async ValueTask<Failure?> PutAsync(HttpContext context)
     {
         var request = Read(context, write: true, KeyRequest.Key64Parameter, KeyWrites.TimeToLiveParameter);
-        return await WriteAsync(
-            context,
-            request,
-            await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes)
-        );
-    }
-
-    public ValueTask<Failure?> DeleteAsync(HttpContext context)
-    {
-        var request = Read(context, write: true, KeyRequest.Key64Parameter);
-        return WriteAsync(context, request, KeyWrites.ReadDelete(context, request));
-    }
-
-    private async ValueTask<Failure?> WriteAsync(HttpContext context, KeyRequest request, KeyWrite write)
-    {
+        var write = await KeyWrites.ReadPutAsync(context, request, options.MaxValueBytes);
         if (
             await transactions.WriteAsync(
                 request.Transaction,
@@ -92,6 +78,23 @@ internal sealed class TransactionKeysApi(ITransactionStore transactions, ApiOpti
         )
             return failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return null;
+    }
+
+    public async ValueTask<Failure?> DeleteAsync(HttpContext context)
+    {
+        var request = Read(context, write: true, KeyRequest.Key64Parameter);
+        var result = await transactions.DeleteAsync(
+            request.Transaction,
+            request.Keyspace,
+            KeyWrites.ReadDelete(context, request),
+            request.Timeout,
+            context.RequestAborted
+        );
+        if (result.Failure is not null)
+            return result.Failure;
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        KeyHeaders.SetExisted(context.Response.Headers, result.Existed);
         return null;
     }
 

@@ -209,6 +209,7 @@ internal static class TransactionRoutes
             )
             .WithWriteConditions()
             .WithAnswer(StatusCodes.Status204NoContent, "The write is accepted.")
+            .WithResponseHeader(KeyHeaders.Existed, "true if the transaction saw the key, else false.")
             .WithErrors([.. KeyRouteDocs.WriteErrors, .. Open]);
 
     private static void MapTransact(this IEndpointRouteBuilder routes, RequestDelegate transact) =>

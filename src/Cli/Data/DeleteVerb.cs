@@ -39,6 +39,7 @@ internal sealed class DeleteVerb : KeyspaceVerb
         var key = ToKey(context, context.Get(_key));
         var keyspace = Keyspace(context);
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
+        var existed = true;
         if (context.Get(_ifVersion) is { } version)
         {
             if (!await keyspace.TryDeleteAsync(key, version, cancellationToken))
@@ -46,18 +47,20 @@ internal sealed class DeleteVerb : KeyspaceVerb
         }
         else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
         {
-            await context
+            existed = await context
                 .Connection.Client.EventualKeyspace(keyspace.Name)
                 .AtOrDefault(level)
-                .RemoveAsync(key, cancellationToken);
+                .DeleteIfExistsAsync(key, cancellationToken);
         }
         else
         {
-            await keyspace.DeleteAsync(key, cancellationToken);
+            existed = await keyspace.DeleteIfExistsAsync(key, cancellationToken);
         }
 
         if (context.Output.IsJson)
-            new Row(key, Value: null, ExpiresAt: null) { IsDeleted = true }.PrintJson(context.Output);
+            new Row(key, Value: null, ExpiresAt: null) { IsDeleted = existed, IsOfDelete = true }.PrintJson(
+                context.Output
+            );
         return ExitCode.Success;
     }
 }

@@ -24,10 +24,4 @@ internal static class EventualWrites
         var context = (await keyspace.GetAsync(key, cancellationToken)).Context;
         await keyspace.PutAsync(key, value, context, ttl, cancellationToken);
     }
-
-    public static async Task RemoveAsync(
-        this EventualKeyspace<Blob> keyspace,
-        Key key,
-        CancellationToken cancellationToken
-    ) => await keyspace.DeleteAsync(key, (await keyspace.GetAsync(key, cancellationToken)).Context, cancellationToken);
 }

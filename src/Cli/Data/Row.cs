@@ -11,6 +11,9 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
 {
     public bool IsDeleted { get; init; }
 
+    /// <summary>Whether this is the result of a delete, which also says if nothing was deleted.</summary>
+    public bool IsOfDelete { get; init; }
+
     /// <summary>In a history: the time of the commit.</summary>
     public DateTimeOffset? Time { get; init; }
 
@@ -33,8 +36,8 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
                 json.WriteString("key64", Key.ToBase64());
             if (Value is { } value)
                 WriteValue(json, value, isExact);
-            if (IsDeleted)
-                json.WriteBoolean("deleted", value: true);
+            if (IsDeleted || IsOfDelete)
+                json.WriteBoolean("deleted", IsDeleted);
             if (ExpiresAt is not null)
                 json.WriteString("expiresAt", Shown.Time(ExpiresAt));
             if (Version is not null)

@@ -89,6 +89,9 @@ internal sealed record RowDocument
 
     public bool Found { get; init; }
 
+    /// <summary>Of a delete; null for other writes, and from nodes of earlier versions.</summary>
+    public bool? Existed { get; init; }
+
     /// <summary>The key. A row with both forms has text that no path can contain.</summary>
     public Key ReadKey() => Key64 is null ? new Key(Key ?? "") : new Key(Base64Url.DecodeFromChars(Key64));
 

@@ -78,11 +78,7 @@ public sealed class ChangeMerger
             Merge();
         while (taken.Count < maxChanges && maxBytes > 0 && _ready.TryDequeue(out var next))
         {
-            var source = _sources[next.Source];
-            source.Count--;
-            if (source.Count == 0)
-                source.Highest = Timestamp.Zero;
-            WaitingBytes -= next.Change.Bytes;
+            Release(next.Source, next.Change);
             maxBytes -= next.Change.Bytes;
             Position = next.Position;
             taken.Add((next.Position, next.Change));
@@ -122,22 +118,32 @@ public sealed class ChangeMerger
 
     /// <summary>
     /// Queues all changes of one version. The reader may already have received a part of the first version.
+    /// The delete of a key that did not exist is no change. But it counts in positions, because nodes of earlier
+    /// versions deliver it, and their cursors must mean the same here.
     /// </summary>
     private void MergeOne(Timestamp version, List<(int Source, RangeChange Change)> changes)
     {
         for (var index = 0; index < changes.Count; index++)
         {
             var (source, change) = changes[index];
-            if (version == _from.Timestamp && index < _from.Delivered)
+            if ((version == _from.Timestamp && index < _from.Delivered) || (change.Deleted && change.Previous.IsZero))
             {
-                _sources[source].Count--;
-                WaitingBytes -= change.Bytes;
+                Release(source, change);
                 continue;
             }
 
             var isLast = index + 1 == changes.Count;
             _ready.Enqueue((new FeedPosition(version, isLast ? 0 : index + 1, _from.Incarnation), source, change));
         }
+    }
+
+    /// <summary>Notes that a change waits no longer.</summary>
+    private void Release(int source, RangeChange change)
+    {
+        var from = _sources[source];
+        if (--from.Count == 0)
+            from.Highest = Timestamp.Zero;
+        WaitingBytes -= change.Bytes;
     }
 
     private sealed class Source(Timestamp frontier)

@@ -214,17 +214,32 @@ public sealed partial class MvccStore
     /// Does the same for the versions up to a timestamp. It must be above <see cref="GcThreshold"/>, unless nothing was
     /// ever collected.
     /// </summary>
-    public int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into)
+    public int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into) =>
+        History(key, upTo, limit, into, changesOnly: false);
+
+    /// <summary>
+    /// Does the same. With <paramref name="changesOnly"/> it leaves out the tombstones of a key that did not exist. A
+    /// transaction leaves these, and needs them to conflict with other writers.
+    /// </summary>
+    internal int History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
     {
         var added = 0;
         var position = _tree.Seek(key, upTo.Value);
         while (added < limit && IsAt(position, key) && IsVisible(position.Entry))
         {
-            into.Add(position.Entry.ToVersion(_slabs));
-            added++;
+            var (leaf, index) = position;
+            if (
+                !changesOnly
+                || !position.Entry.IsTombstone
+                || !ChangeScanner.ChangeAt(_slabs, leaf!, index).Previous.IsZero
+            )
+            {
+                into.Add(position.Entry.ToVersion(_slabs));
+                added++;
+            }
+
             if (position.Entry.Timestamp <= GcThreshold.Value)
                 break;
-            var (leaf, index) = position;
             position = index + 1 < leaf!.Count ? new(leaf, index + 1) : new(leaf.Next, 0);
         }
 

@@ -188,7 +188,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (FindIntent(request.Key, upTo) is not { } writer || TransactionFaults.HistoryPastIntent)
                 {
                     threshold = _replica.Store.GcThreshold;
-                    _replica.Store.History(request.Key.Span, upTo, limit + 1, versions);
+                    _replica.Store.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true);
                     break;
                 }
 

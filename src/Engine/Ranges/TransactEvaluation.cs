@@ -86,7 +86,9 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             .Reads.SelectMany(read => read.Rows ?? (read.Item is { } item ? [item] : []))
             .Concat(
                 transaction
-                    .Writes.Where(write => write.Increment is not null)
+                    .Writes.Where(write =>
+                        write.Increment is not null || WriteRules.IsReportedDelete(transaction, write)
+                    )
                     .Select(write => state.Find(write.Write.Key))
                     .OfType<ScanItem>()
             );
@@ -96,8 +98,13 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             {
                 CommitTimestamp = commit,
                 Increments = increments,
+                Existed = FindExisted(transaction, state),
             };
     }
+
+    /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
+    public static bool[] FindExisted(TransactRequest transaction, NewestState state) =>
+        WriteRules.Existed(transaction, index => state.Find(transaction.Writes[index].Write.Key) is not null);
 
     /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
     /// <param name="transaction">The transaction.</param>

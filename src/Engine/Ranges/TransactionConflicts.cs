@@ -119,8 +119,8 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     }
 
     /// <summary>
-    /// Returns a failure if the transaction changes only a part of a key that has expired since it was read; otherwise
-    /// null.
+    /// Returns a failure if the transaction has a write that depends on a value which has expired since it was read;
+    /// otherwise null.
     /// </summary>
     public static Failure? FindExpired(TransactionWork work, Timestamp at)
     {

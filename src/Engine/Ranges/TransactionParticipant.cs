@@ -352,11 +352,11 @@ internal sealed class TransactionParticipant(
             return TransactResult.Failed(late);
         if (TransactEvaluation.MakeWrites(transaction, state, out var writes, out var increments) is { } impossible)
             return Answered(proposals.Answer(WriteResult.Failed(impossible), state.HasSeenProposals));
-        result = result with { Increments = increments };
+        result = result with { Increments = increments, Existed = TransactEvaluation.FindExisted(transaction, state) };
         var stamp = transaction.Idempotency;
         if (stamp is not null)
         {
-            if (!TransactAnswer.TryEncode(result.Reads, increments, out var answer))
+            if (!TransactAnswer.TryEncode(result, transaction.StoresDetails, out var answer))
             {
                 return TransactResult.Failed(
                     RangeFailures.TooLarge(

@@ -132,7 +132,7 @@ public sealed class OneRequestTransaction
         );
         var bases = Task.WhenAll(
             _request.Writes.Select(write =>
-                write.Increment is null && !write.Write.KeepsExpiry
+                write.Increment is null && !write.Write.KeepsExpiry && !WriteRules.IsReportedDelete(_request, write)
                     ? NoRead
                     : ReadBaseAsync(keys, write, budget, cancellationToken)
             )
@@ -180,14 +180,19 @@ public sealed class OneRequestTransaction
 
         if (Evaluate(bases.Result, out var made, out var increments) is { } wrong)
             return await RepeatedAsync(transaction, budget) ?? TransactResult.Failed(wrong);
-        return await CommitAsync(transaction, found, made, increments, budget, cancellationToken);
+        var results = new TransactResult
+        {
+            Reads = found,
+            Increments = increments,
+            Existed = WriteRules.Existed(_request, index => bases.Result[index].Found),
+        };
+        return await CommitAsync(transaction, made, results, budget, cancellationToken);
     }
 
     private async Task<TransactResult> CommitAsync(
         TransactionCoordinator transaction,
-        TransactFound[] found,
         KeyWrite[] made,
-        long?[] increments,
+        TransactResult results,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
@@ -202,7 +207,7 @@ public sealed class OneRequestTransaction
         var stamp = _request.Idempotency;
         if (stamp is not null)
         {
-            if (!TransactAnswer.TryEncode(found, increments, out var answer))
+            if (!TransactAnswer.TryEncode(results, _request.StoresDetails, out var answer))
                 return TransactResult.Failed(AnswerTooLarge);
             stamp = stamp with { Answer = answer };
         }
@@ -212,12 +217,10 @@ public sealed class OneRequestTransaction
             return TransactResult.Failed(failure);
         if (transaction.Repeated is { } repeated)
             return RepeatedAnswers.OfTransaction(repeated, transaction.Id);
-        return new TransactResult
+        return results with
         {
             Committed = true,
             CommitTimestamp = result.CommitTimestamp,
-            Reads = found,
-            Increments = increments,
             Transaction = transaction.Id,
         };
     }
@@ -253,7 +256,8 @@ public sealed class OneRequestTransaction
         increments = new long?[made.Length];
         for (var i = 0; i < bases.Length; i++)
         {
-            if (made[i].KeepsExpiry)
+            // With its expiry a delete conflicts if the key expires first, so that "existed" is true at the commit.
+            if (made[i].KeepsExpiry || WriteRules.IsReportedDelete(_request, _request.Writes[i]))
                 made[i] = bases[i].Found
                     ? made[i].Expiring(bases[i].ExpiresAt.GetValueOrDefault(), bases[i].ReadTimestamp)
                     : made[i] with

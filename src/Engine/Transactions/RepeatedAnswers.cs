@@ -11,18 +11,16 @@ internal static class RepeatedAnswers
     {
         if (record.IsAnswerDropped)
             return TransactResult.Failed(Dropped(record));
-        if (!TransactAnswer.TryDecode(record.Answer, out var reads, out var increments))
+        if (TransactAnswer.Decode(record.Answer) is not { } stored)
         {
             var detail = $"the request took effect at {record.Version}, but its answer is unreadable";
             return TransactResult.Failed(new Failure(ErrorCode.Internal, Outcome.Applied, detail));
         }
 
-        return new TransactResult
+        return stored with
         {
             Committed = true,
             CommitTimestamp = record.Version,
-            Reads = reads,
-            Increments = increments,
             Repeated = record,
             Transaction = transaction,
         };

@@ -184,6 +184,37 @@ public sealed partial class TransactionCoordinator
             return WhyNotActive() ?? _writes.Add(keyspace, routed);
     }
 
+    /// <summary>
+    /// Like <see cref="WriteAsync"/> for a delete, but the result says whether the key exists in the snapshot with the
+    /// transaction's own writes. If the key expires before the commit, that is a conflict.
+    /// </summary>
+    /// <param name="keyspace">Name of the keyspace.</param>
+    /// <param name="delete">The delete, with the user's key.</param>
+    /// <param name="timeout">The time for the request.</param>
+    /// <param name="cancellationToken">Ends the request.</param>
+    public async ValueTask<WriteResult> DeleteAsync(
+        string keyspace,
+        KeyWrite delete,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(delete);
+        var budget = _context.Budget(timeout);
+        var read = await ReadAsync(keyspace, delete.Key, ReadPurpose.Write, timeout, cancellationToken);
+        var failure = read.Failure
+            ?? await WriteAsync(
+                keyspace,
+                delete with
+                {
+                    ExpiresAt = read.ExpiresAt.GetValueOrDefault(),
+                },
+                budget.Left,
+                cancellationToken
+            );
+        return failure is null ? new WriteResult { Existed = read.Found } : WriteResult.Failed(failure);
+    }
+
     /// <summary>Keeps the transaction from expiring while it is unused.</summary>
     /// <returns>Null if the transaction is active, otherwise the reason why not.</returns>
     public Failure? KeepAlive() => Use();

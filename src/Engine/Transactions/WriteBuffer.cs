@@ -115,9 +115,15 @@ internal sealed class WriteBuffer(WriteRoom? room = null)
         {
             if (write.Kind == WriteKind.Put)
                 merged.Add(
-                    keysOnly
-                        ? new ScanItem(write.Key, Timestamp.Zero, "", default)
-                        : new ScanItem(write.Key, Timestamp.Zero, write.ContentType, write.Value)
+                    new ScanItem(
+                        write.Key,
+                        Timestamp.Zero,
+                        keysOnly ? "" : write.ContentType,
+                        keysOnly ? default : write.Value
+                    )
+                    {
+                        ExpiresAt = write.ExpiresAt,
+                    }
                 );
         }
     }

@@ -74,5 +74,17 @@ internal static class WriteRules
             _ => throw new ArgumentOutOfRangeException(nameof(check), check.Kind, "unknown check"),
         };
 
+    /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="exists">Whether the key of the delete with this index exists.</param>
+    public static bool[] Existed(TransactRequest request, Func<int, bool> exists) =>
+        request.Writes.Any(write => IsReportedDelete(request, write))
+            ? [.. request.Writes.Select((write, index) => IsReportedDelete(request, write) && exists(index))]
+            : [];
+
+    /// <summary>Whether a write is a delete whose result says if the key existed.</summary>
+    public static bool IsReportedDelete(TransactRequest request, TransactWrite write) =>
+        request.ReportsExisted && write.Write.Kind == WriteKind.Delete;
+
     private static bool IsSystem(string keyspace) => keyspace.StartsWith("system.", StringComparison.Ordinal);
 }

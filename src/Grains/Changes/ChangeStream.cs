@@ -186,10 +186,12 @@ internal sealed class ChangeStream : IChangeStream
     {
         if (_end is not null)
             return new([], _generation.Merger.Position, _end);
+        var waiting = _generation.Merger.WaitingBytes;
         var taken = _generation.Merger.Take(MaxBatchChanges, MaxBatchBytes);
+        if (_generation.Merger.WaitingBytes < waiting)
+            _generation.MakeRoom(); // also if the merger dropped all that was complete
         if (taken.Count == 0)
             return null;
-        _generation.MakeRoom();
         var partitioning = _generation.Map.Keyspace.Partitioning;
         return new(
             taken.ConvertAll(next => ToFeed(next.Position, next.Change, partitioning)),

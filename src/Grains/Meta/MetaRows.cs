@@ -171,8 +171,8 @@ internal sealed record NodeRow(
     public const int KnowsMemoryFull = 8;
 
     /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node keeps the expiry of a key for a put, reports expiries in
-    /// change feeds, and reads stored answers with expiries. None of this is done before all nodes can.
+    /// The <see cref="RecordFormat"/> from which on a node keeps the expiry of a key for a put, and reports expiries
+    /// in change feeds. Neither is done before all nodes can.
     /// </summary>
     public const int KnowsExpiries = 8;
 
@@ -180,6 +180,12 @@ internal sealed record NodeRow(
     /// The <see cref="RecordFormat"/> from which on a node ends overdue leases: none is granted before all nodes do.
     /// </summary>
     public const int KnowsLeases = 8;
+
+    /// <summary>
+    /// The <see cref="RecordFormat"/> from which on a node tells whether a transaction's delete found its key, and
+    /// reads stored answers that say so.
+    /// </summary>
+    public const int ReportsExisted = 8;
 
     /// <summary>The newest there is.</summary>
     public const int CurrentRecordFormat = KnowsMemoryFull;

@@ -87,6 +87,7 @@ internal sealed class MetaSnapshot
         AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
         LogsStampTerms = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsStampTerms);
         KnowsExpiries = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsExpiries);
+        ReportsExisted = !catalog.IsFresh && AllNodesKnow(NodeRow.ReportsExisted);
         SignsTransactions = !catalog.IsFresh && AllNodesKnow(NodeRow.SignsTransactions);
     }
 
@@ -133,6 +134,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether all nodes have <see cref="NodeRow.KnowsExpiries"/>.</summary>
     public bool KnowsExpiries { get; }
+
+    /// <summary>Whether all nodes have <see cref="NodeRow.ReportsExisted"/>.</summary>
+    public bool ReportsExisted { get; }
 
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }

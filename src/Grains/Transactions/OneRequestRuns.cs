@@ -46,6 +46,8 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
                 return TransactResult.Failed(missing);
         }
 
+        if (request.Idempotency is not null)
+            request = request with { StoresDetails = meta.Current is { ReportsExisted: true } };
         var result =
             meta.Current is { } snapshot && TransactRoute.Find(snapshot, request) is not null
                 ? await RunInOneRangeAsync(request, timeout, cancellationToken)

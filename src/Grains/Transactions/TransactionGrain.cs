@@ -83,6 +83,11 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
             ? await transaction.WriteAsync(keyspace, write, timeout, CancellationToken.None)
             : Missing;
 
+    public async Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
+        Find() is { } transaction
+            ? await transaction.DeleteAsync(keyspace, delete, timeout, CancellationToken.None)
+            : WriteResult.Failed(Missing);
+
     /// <remarks>
     /// Off this activation's scheduler: what is decided here goes on to its end whatever becomes of the activation.
     /// </remarks>

@@ -207,16 +207,58 @@ internal sealed class TransactionStore(
         var failure = await CallAsync(
             transaction,
             (grain, left) => grain.WriteAsync(keyspace, write, left),
-            UnknownOf(transaction, "the transaction's node did not answer in time; the write may have been taken"),
+            UnansweredWrite(transaction),
             timeout,
             cancellationToken
         );
-        return
-            failure is { Code: ErrorCode.OutcomeUnknown }
-            && await search.IsLostAsync(transaction, regions.IsCoordinatorCutOff, budget.Left, cancellationToken)
+        return await ExplainWriteAsync(transaction, failure, budget, cancellationToken);
+    }
+
+    public async ValueTask<WriteResult> DeleteAsync(
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite delete,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (meta.Current is not { ReportsExisted: true })
+            return await ITransactionStore.ReadAndDeleteAsync(
+                this,
+                transaction,
+                keyspace,
+                delete,
+                timeout / 2,
+                cancellationToken
+            );
+        var budget = new TimeBudget(time, timeout);
+        var result = await CallAsync(
+            transaction,
+            (grain, left) => grain.DeleteAsync(keyspace, delete, left),
+            UnansweredWrite(transaction),
+            timeout,
+            cancellationToken
+        );
+        return result with
+        {
+            Failure = await ExplainWriteAsync(transaction, result.Failure, budget, cancellationToken),
+        };
+    }
+
+    private static Failure UnansweredWrite(TransactionId transaction) =>
+        UnknownOf(transaction, "the transaction's node did not answer in time; the write may have been taken");
+
+    /// <summary>Replaces the failure of a write if the transaction turns out to be over.</summary>
+    private async ValueTask<Failure?> ExplainWriteAsync(
+        TransactionId transaction,
+        Failure? failure,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        failure is { Code: ErrorCode.OutcomeUnknown }
+        && await search.IsLostAsync(transaction, regions.IsCoordinatorCutOff, budget.Left, cancellationToken)
             ? Over(transaction)
             : OrOver(transaction, failure);
-    }
 
     public Task<CommitResult> CommitAsync(
         TransactionId transaction,

@@ -31,6 +31,11 @@ public interface ITransactionGrain : IGrainWithStringKey
     [Alias("write")]
     Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout);
 
+    /// <summary>Buffers a delete, and tells whether the key exists. Earlier versions lack this method.</summary>
+    [Alias("delete")]
+    Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
+        throw new NotSupportedException();
+
     /// <summary>Commits.</summary>
     [Alias("commit")]
     Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout);

@@ -174,6 +174,35 @@ public interface ITransactionStore
         CancellationToken cancellationToken
     );
 
+    /// <summary>
+    /// Buffers a delete, like <see cref="WriteAsync"/>. The result has only <see cref="WriteResult.Existed"/>: whether
+    /// the key exists at the transaction's snapshot, with its own writes.
+    /// </summary>
+    ValueTask<WriteResult> DeleteAsync(
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite delete,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => ReadAndDeleteAsync(this, transaction, keyspace, delete, timeout, cancellationToken);
+
+    /// <summary>Does what <see cref="DeleteAsync"/> does with two calls, each of which has the timeout.</summary>
+    static async ValueTask<WriteResult> ReadAndDeleteAsync(
+        ITransactionStore store,
+        TransactionId transaction,
+        string keyspace,
+        KeyWrite delete,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentNullException.ThrowIfNull(delete);
+        var read = await store.ReadAsync(transaction, keyspace, delete.Key, timeout, cancellationToken);
+        var failure = read.Failure ?? await store.WriteAsync(transaction, keyspace, delete, timeout, cancellationToken);
+        return failure is null ? new WriteResult { Existed = read.Found } : WriteResult.Failed(failure);
+    }
+
     /// <summary>Commits. A repeated call returns the same result.</summary>
     Task<CommitResult> CommitAsync(
         TransactionId transaction,

@@ -135,6 +135,19 @@ public sealed record TransactRequest
     /// </summary>
     [Id(7)]
     public bool StampsFirstWrite { get; init; }
+
+    /// <summary>
+    /// Whether to fill in <see cref="TransactResult.Existed"/>. Over several ranges this costs a read for each delete.
+    /// </summary>
+    [Id(8)]
+    public bool ReportsExisted { get; init; }
+
+    /// <summary>
+    /// Whether the stored answer may have expiries and <see cref="TransactResult.Existed"/>. The node that gets the
+    /// request sets this once all nodes can read such an answer.
+    /// </summary>
+    [Id(9)]
+    public bool StoresDetails { get; init; }
 }
 
 /// <summary>
@@ -216,6 +229,14 @@ public sealed record TransactResult : IFailable<TransactResult>
     /// <summary>The transaction.</summary>
     [Id(7)]
     public TransactionId Transaction { get; init; }
+
+    /// <summary>
+    /// With <see cref="TransactRequest.ReportsExisted"/>, one entry per write, in order: whether it deleted a key that
+    /// existed. Empty when not committed, when nothing was to be deleted, and when it is not known: a node of an
+    /// earlier version may have answered.
+    /// </summary>
+    [Id(8)]
+    public IReadOnlyList<bool> Existed { get; init; } = [];
 
     /// <summary>A failed transaction.</summary>
     public static TransactResult Failed(Failure failure) => new() { Failure = failure };

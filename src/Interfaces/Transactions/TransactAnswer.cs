@@ -9,15 +9,18 @@ namespace GrainDb.Interfaces.Transactions;
 /// are the user's keys.
 /// <code>
 /// bytes  field (integers little-endian, lengths and counts as 7-bit groups, low first)
-///     1  version, 1
+///     1  version, 1 or 2
 ///     n  number of reads, then per read
 ///     1    0: no such key, 1: a key, 2: an interval
 ///     n    of a key: one row; of an interval: number of rows, then the rows
 ///     n  number of writes, then per write
 ///     1    0: no increment, 1: an increment
 ///     8    of an increment: the new value
+///     n  in version 2: number of writes or 0, then per write
+///     1    1 if it deleted a key that existed, else 0
 ///
-/// of a row: key length and key, version (8), length and UTF-8 of the media type, value length and value
+/// of a row: key length and key, version (8), length and UTF-8 of the media type, value length and value,
+///           in version 2 the expiry (8; 0 for never)
 /// </code>
 /// </summary>
 public static class TransactAnswer
@@ -28,7 +31,8 @@ public static class TransactAnswer
     /// </summary>
     public const int MaxWrites = (TransactionLimits.MaxIdempotencyAnswerBytes - 16) / 9;
 
-    private const byte Version = 1;
+    private const byte Plain = 1;
+    private const byte Detailed = 2;
     private const byte NoKey = 0;
     private const byte Key = 1;
     private const byte Interval = 2;
@@ -44,14 +48,35 @@ public static class TransactAnswer
     {
         ArgumentNullException.ThrowIfNull(reads);
         ArgumentNullException.ThrowIfNull(increments);
+        return TryEncode(new TransactResult { Reads = reads, Increments = increments }, Plain, out answer);
+    }
+
+    /// <summary>Encodes the results of a transaction.</summary>
+    /// <param name="result">The results.</param>
+    /// <param name="withDetails">
+    /// See <see cref="TransactRequest.StoresDetails"/>. Details that do not fit are left out.
+    /// </param>
+    /// <param name="answer">
+    /// At most <see cref="TransactionLimits.MaxIdempotencyAnswerBytes"/>; empty when it does not fit.
+    /// </param>
+    /// <returns>Whether it fits.</returns>
+    public static bool TryEncode(TransactResult result, bool withDetails, out byte[] answer)
+    {
+        ArgumentNullException.ThrowIfNull(result);
+        return (withDetails && TryEncode(result, Detailed, out answer)) || TryEncode(result, Plain, out answer);
+    }
+
+    private static bool TryEncode(TransactResult result, byte version, out byte[] answer)
+    {
+        var (reads, increments) = (result.Reads, result.Increments);
         using var stream = new MemoryStream();
         using var writer = new BinaryWriter(stream);
-        writer.Write(Version);
+        writer.Write(version);
         writer.Write7BitEncodedInt(reads.Count);
         answer = [];
         foreach (var read in reads)
         {
-            if (!TryWrite(writer, read))
+            if (!TryWrite(writer, read, version))
                 return false;
         }
 
@@ -65,13 +90,20 @@ public static class TransactAnswer
                 return false;
         }
 
+        if (version == Detailed)
+        {
+            writer.Write7BitEncodedInt(result.Existed.Count);
+            foreach (var existed in result.Existed)
+                writer.Write(existed);
+        }
+
         if (!Fits(stream, 0))
             return false;
         answer = stream.ToArray();
         return true;
     }
 
-    /// <summary>Decodes the bytes of <see cref="TryEncode"/>.</summary>
+    /// <summary>Decodes the reads and increments of an answer.</summary>
     /// <returns>False if the bytes are not a valid answer.</returns>
     public static bool TryDecode(
         ReadOnlyMemory<byte> answer,
@@ -79,27 +111,36 @@ public static class TransactAnswer
         out IReadOnlyList<long?> increments
     )
     {
-        (reads, increments) = ([], []);
+        var result = Decode(answer);
+        (reads, increments) = (result?.Reads ?? [], result?.Increments ?? []);
+        return result is not null;
+    }
+
+    /// <summary>Decodes an answer; null if the bytes are not a valid one.</summary>
+    public static TransactResult? Decode(ReadOnlyMemory<byte> answer)
+    {
         using var stream = new MemoryStream(answer.ToArray(), writable: false);
         using var reader = new BinaryReader(stream);
         try
         {
-            if (reader.ReadByte() != Version)
-                return false;
-            var found = ReadMany(reader, ReadFound);
-            var values = ReadMany<long?>(reader, static reader => reader.ReadBoolean() ? reader.ReadInt64() : null);
-            if (stream.Position != stream.Length)
-                return false;
-            (reads, increments) = (found, values);
-            return true;
+            var version = reader.ReadByte();
+            if (version is not (Plain or Detailed))
+                return null;
+            var result = new TransactResult
+            {
+                Reads = ReadMany(reader, from => ReadFound(from, version)),
+                Increments = ReadMany<long?>(reader, static from => from.ReadBoolean() ? from.ReadInt64() : null),
+                Existed = version == Detailed ? ReadMany(reader, static from => from.ReadBoolean()) : [],
+            };
+            return stream.Position == stream.Length ? result : null;
         }
         catch (Exception exception) when (exception is EndOfStreamException or FormatException or IOException)
         {
-            return false;
+            return null;
         }
     }
 
-    private static bool TryWrite(BinaryWriter writer, TransactFound read)
+    private static bool TryWrite(BinaryWriter writer, TransactFound read, byte version)
     {
         if (read.Rows is { } rows)
         {
@@ -107,7 +148,7 @@ public static class TransactAnswer
             writer.Write7BitEncodedInt(rows.Count);
             foreach (var row in rows)
             {
-                if (!TryWrite(writer, row))
+                if (!TryWrite(writer, row, version))
                     return false;
             }
 
@@ -115,11 +156,11 @@ public static class TransactAnswer
         }
 
         writer.Write(read.Item is null ? NoKey : Key);
-        return read.Item is not { } item || TryWrite(writer, item);
+        return read.Item is not { } item || TryWrite(writer, item, version);
     }
 
     /// <summary>Checks the size first, so that it does not copy a row that does not fit.</summary>
-    private static bool TryWrite(BinaryWriter writer, ScanItem row)
+    private static bool TryWrite(BinaryWriter writer, ScanItem row, byte version)
     {
         if (!Fits(writer.BaseStream, (long)row.Key.Length + row.Value.Length))
             return false;
@@ -129,23 +170,28 @@ public static class TransactAnswer
         writer.Write(row.ContentType);
         writer.Write7BitEncodedInt(row.Value.Length);
         writer.Write(row.Value.Span);
+        if (version == Detailed)
+            writer.Write(row.ExpiresAt.Value);
         return true;
     }
 
     private static bool Fits(Stream written, long more) =>
         written.Length + more <= TransactionLimits.MaxIdempotencyAnswerBytes;
 
-    private static TransactFound ReadFound(BinaryReader reader) =>
+    private static TransactFound ReadFound(BinaryReader reader, byte version) =>
         reader.ReadByte() switch
         {
             NoKey => new TransactFound(),
-            Key => new TransactFound { Item = ReadRow(reader) },
-            Interval => new TransactFound { Rows = ReadMany(reader, ReadRow) },
+            Key => new TransactFound { Item = ReadRow(reader, version) },
+            Interval => new TransactFound { Rows = ReadMany(reader, from => ReadRow(from, version)) },
             _ => throw new FormatException("not a read"),
         };
 
-    private static ScanItem ReadRow(BinaryReader reader) =>
-        new(ReadBytes(reader), new Timestamp(reader.ReadUInt64()), reader.ReadString(), ReadBytes(reader));
+    private static ScanItem ReadRow(BinaryReader reader, byte version) =>
+        new(ReadBytes(reader), new Timestamp(reader.ReadUInt64()), reader.ReadString(), ReadBytes(reader))
+        {
+            ExpiresAt = version == Detailed ? new(reader.ReadUInt64()) : Timestamp.Zero,
+        };
 
     private static byte[] ReadBytes(BinaryReader reader)
     {

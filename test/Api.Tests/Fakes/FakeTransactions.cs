@@ -303,13 +303,10 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
     {
         if (store.FindRepeated(request.Idempotency, out var mismatch) is { } repeated)
         {
-            Assert.True(TransactAnswer.TryDecode(repeated.Answer, out var found, out var values));
-            return new TransactResult
+            return TransactAnswer.Decode(repeated.Answer)! with
             {
                 Committed = true,
                 CommitTimestamp = repeated.Version,
-                Reads = found,
-                Increments = values,
                 Repeated = repeated,
             };
         }
@@ -361,7 +358,8 @@ internal sealed class FakeTransactions(FakeStore store) : ITransactionStore
             );
         }
 
-        if (!TransactAnswer.TryEncode(reads, increments, out var answer) && request.Idempotency is not null)
+        var results = new TransactResult { Reads = reads, Increments = increments };
+        if (!TransactAnswer.TryEncode(results, withDetails: true, out var answer) && request.Idempotency is not null)
             return TransactResult.Failed(
                 Failure.NotApplied(ErrorCode.TransactionTooLarge, "Its answer cannot be kept.")
             );

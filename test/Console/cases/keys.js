@@ -88,15 +88,15 @@ export function keyCases() {
 
     scenario('an edit keeps the expiry although the clock of the browser is wrong', { role: 'writer' }, async tab => {
         const HOUR = 3_600_000;
+        const expiry = async () => (await cluster.read('default', 'lease')).headers.get('GrainDb-Expires-At');
         await cluster.put('default', 'lease', 'old', 'text/plain', '&ttl=2h');
+        const before = await expiry();
         await tab.visit('keys', { key: 'lease' });
         await tab.page.clock.setFixedTime(Date.now() + 24 * HOUR);
         await tab.page.reload();
         await tab.act('Edit', { Value: 'new' });
         assert.equal(await stored('default', 'lease'), 'new');
-        assert.ok(
-            Date.parse((await cluster.read('default', 'lease')).headers.get('GrainDb-Expires-At')) > Date.now() + HOUR,
-        );
+        assert.equal(await expiry(), before);
     });
 
     scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {

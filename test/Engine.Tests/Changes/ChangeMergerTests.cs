@@ -111,6 +111,22 @@ public sealed class ChangeMergerTests
                 iter: Effort.Of(40, 200)
             );
 
+    [Fact]
+    public void The_delete_of_an_absent_key_is_left_out_but_counts_in_positions()
+    {
+        var answer = Answer(resolved: 30, Change(0, 20) with { Deleted = true }, Change(1, 20), Change(2, 20));
+        var merger = new ChangeMerger(Beginning, sources: 1);
+        merger.Add(0, answer);
+
+        Assert.Equal([2, 0], merger.Take(100, 100).Select(next => next.Position.Delivered));
+        Assert.Equal(0, merger.WaitingBytes);
+
+        // A node of an earlier version gave this position with the delete.
+        var continued = new ChangeMerger(new(new Timestamp(20), Delivered: 1, Incarnation: 1), sources: 1);
+        continued.Add(0, answer);
+        Assert.Equal([1, 2], continued.Take(100, 100).Select(next => (int)next.Change.Key.Span[0]));
+    }
+
     private static readonly Gen<(int Key, int Version)[]> Histories = Gen.Select(Gen.Int[0, 9], Gen.Int[11, 25]).Array[
         0,
         40

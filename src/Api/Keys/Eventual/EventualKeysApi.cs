@@ -71,6 +71,7 @@ internal sealed class EventualKeysApi(
         if (result.Failure is not null)
             return result.Failure;
         context.Response.StatusCode = StatusCodes.Status204NoContent;
+        KeyHeaders.SetExisted(context.Response.Headers, result.Existed);
         return null;
     }
 
