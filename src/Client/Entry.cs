@@ -33,7 +33,7 @@ public sealed record HistoricVersion<T>(
 /// <param name="Value">The new value.</param>
 /// <param name="Version">The new version. All changes of a transaction have the same.</param>
 /// <param name="PreviousVersion">The version that it replaced; null when the key did not exist.</param>
-/// <param name="ExpiresAt">When the key disappears, which is no change of its own; null for never.</param>
+/// <param name="ExpiresAt">When the key disappears; null for never.</param>
 /// <param name="Cursor">Where <see cref="Keyspace{T}.WatchAsync"/> can continue after this change.</param>
 public sealed record Change<T>(
     Key Key,
@@ -43,4 +43,11 @@ public sealed record Change<T>(
     string? PreviousVersion,
     DateTimeOffset? ExpiresAt,
     string Cursor
-);
+)
+{
+    /// <summary>
+    /// Whether the key disappeared because it expired. <see cref="IsDeleted"/> is then true, and <see cref="Version"/>
+    /// is the moment of the expiry.
+    /// </summary>
+    public bool IsExpired { get; init; }
+}

@@ -54,7 +54,7 @@ public sealed class SetKeyspace
     public Task DeleteAsync(Key key, CancellationToken cancellationToken = default) =>
         _calls.DeleteAsync(key, cancellationToken);
 
-    /// <summary>Does the same, and tells whether it found the set. Several callers at once can all get true.</summary>
+    /// <summary>Does the same, and tells whether it found the set. Concurrent callers can all get true.</summary>
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default) =>

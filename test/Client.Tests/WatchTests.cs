@@ -26,6 +26,48 @@ public sealed class WatchTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task An_expiry_is_a_delete_for_a_waiting_watch_and_for_one_that_continues()
+    {
+        var second = TimeSpan.FromSeconds(1);
+        var from = await _texts.PutAsync("expiry", "", cancellationToken: Ending);
+        var watching = _texts.WatchAsync("expiry/", from, Ending).Take(4).ToListAsync(Ending);
+        var put = (
+            await fixture.Client.TransactAsync(
+                new TransactionRequest().Put(_texts, "expiry/a", "1", second).Put(_texts, "expiry/b", "1", second),
+                Ending
+            )
+        ).Version;
+
+        var changes = await watching;
+
+        Assert.Equal(
+            [("expiry/a", true, true, put), ("expiry/b", true, true, put)],
+            changes[2..]
+                .Select(change => (change.Key.ToString(), change.IsDeleted, change.IsExpired, change.PreviousVersion))
+        );
+        Assert.Null(await _texts.GetAsOfAsync("expiry/a", changes[2].Version, Ending));
+        for (var i = 0; i < 3; i++)
+            Assert.Equal(
+                changes[i + 1].Cursor,
+                (await _texts.WatchAsync("expiry/", changes[i].Cursor, Ending).FirstAsync(Ending)).Cursor
+            );
+    }
+
+    [Fact]
+    public async Task More_keys_than_one_answer_holds_expire_at_once_and_in_order()
+    {
+        string[] keys = [.. Enumerable.Range(0, 2100).Select(number => $"mass/{number:d4}")];
+        var request = new TransactionRequest();
+        foreach (var key in keys)
+            request.Put(_texts, key, "1", TimeSpan.FromSeconds(1));
+        var put = (await fixture.Client.TransactAsync(request, Ending)).Version;
+
+        var changes = await _texts.WatchAsync("mass/", put, Ending).Take(keys.Length).ToListAsync(Ending);
+
+        Assert.Equal(keys, changes.Where(change => change.IsExpired).Select(change => change.Key.ToString()));
+    }
+
+    [Fact]
     public async Task A_watch_without_a_prefix_has_all_keys()
     {
         var from = await _texts.PutAsync("all/1", "1", cancellationToken: Ending);

@@ -42,6 +42,26 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
+    {
+        var seeds = Effort.Of(8, 200);
+        var results = new List<RunResult>();
+        var options = new RunOptions
+        {
+            Expiries = true,
+            Splits = true,
+            Script = Script.None,
+        };
+
+        Seeds.Run(Effort.FirstSeed, seeds, options, keepsGoing: false, results.Add);
+
+        Assert.Empty(
+            results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
+        Progress.Exceeds(seeds * 10, results.Sum(result => result.Expiries), "expiries were given");
+    }
+
+    [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
         var seeds = Effort.Of(8, 200);

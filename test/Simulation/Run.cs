@@ -39,6 +39,9 @@ internal sealed record RunResult(
     /// <summary>Reads with a bound on staleness that readers served.</summary>
     public int ReadsAtReaders { get; init; }
 
+    /// <summary>Expiries that feeds gave.</summary>
+    public int Expiries { get; init; }
+
     /// <summary>Attempts of plain writes that were refused for lack of memory.</summary>
     public int RefusedForMemory { get; init; }
 }
@@ -75,6 +78,12 @@ internal static class Run
             .Select(number => new TransactionClient(cluster, number))
             .ToList();
         var feeds = Enumerable.Range(1, profile.Feeds).Select(number => new FeedReader(cluster, number)).ToList();
+        if (options.Expiries ?? world.NewRandom("expiries").Next(4) == 0)
+        {
+            _ = new ExpiringClient(cluster);
+            feeds.Add(new FeedReader(cluster, feeds.Count + 1));
+        }
+
         var historian =
             (options.Histories ?? world.NewRandom("histories").Next(3) == 0) ? new HistoryReader(cluster) : null;
         var troubles = new Troublemaker(cluster);
@@ -139,6 +148,7 @@ internal static class Run
             world.Events
         )
         {
+            Expiries = feeds.Sum(feed => feed.Given.Count(change => change.IsExpiry)),
             ReadsAtReaders = bounded?.AtReaders ?? 0,
             RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };

@@ -33,15 +33,19 @@ internal sealed record RunOptions
     /// <summary>Whether a client reads histories of keys; null for in some runs.</summary>
     public bool? Histories { get; init; }
 
+    /// <summary>Whether a client writes keys that expire, and a feed follows them; null for in some runs.</summary>
+    public bool? Expiries { get; init; }
+
     /// <summary>
-    /// The same without tiny bounds, tiny memory and histories, unless they were asked for. For a seed that is known
-    /// to show something else.
+    /// The same without tiny bounds, tiny memory, histories and expiries, unless they were asked for. For a seed
+    /// that is known to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with
         {
             TinyBounds = TinyBounds ?? false,
             Histories = Histories ?? false,
+            Expiries = Expiries ?? false,
             TinyMemory = TinyMemory ?? false,
         };
 

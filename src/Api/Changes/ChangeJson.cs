@@ -19,6 +19,8 @@ internal static class ChangeJson
             writer.WriteString("prev"u8, change.Previous.ToString());
         if (!change.Transaction.IsNone)
             writer.WriteString("txnId"u8, change.Transaction.ToString());
+        if (change.IsExpiry)
+            writer.WriteBoolean("expired"u8, value: true);
         if (change.Deleted)
             return;
         JsonValues.WriteExpiry(writer, change.ExpiresAt);

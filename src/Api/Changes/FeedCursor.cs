@@ -18,6 +18,7 @@ namespace GrainDb.Api.Changes;
 ///      9      8  timestamp, see FeedPosition
 ///     17      4  number of delivered changes at it, 0 for all
 ///     21      8  incarnation of the keyspace
+///     29      n  only of an expiry: its routing key
 /// </code>
 /// A change always has the same cursor. So a reader that stores the last cursor can recognise a repeated change.
 /// </summary>
@@ -25,6 +26,7 @@ internal static class FeedCursor
 {
     private const byte Version = 1;
     private const int Length = 29;
+    private const int MaxRoutingKeyBytes = KeyLimits.MaxKeyBytes + sizeof(ulong); // with a hash before the key
 
     /// <summary>Identifies a feed by its keyspace and prefix.</summary>
     public static ulong Hash(string keyspace, ReadOnlySpan<byte> prefix)
@@ -37,7 +39,10 @@ internal static class FeedCursor
 
     public static string Format(ulong hash, FeedPosition position)
     {
-        Span<byte> bytes = stackalloc byte[Length];
+        var bytes = position.ExpiredKey.IsEmpty
+            ? stackalloc byte[Length]
+            : new byte[Length + position.ExpiredKey.Length];
+        position.ExpiredKey.Span.CopyTo(bytes[Length..]);
         bytes[0] = Version;
         BinaryPrimitives.WriteUInt64BigEndian(bytes[1..], hash);
         BinaryPrimitives.WriteUInt64BigEndian(bytes[9..], position.Timestamp.Value);
@@ -52,7 +57,7 @@ internal static class FeedCursor
         FeedPosition position;
         if (AsOf.TryParse(text, out var timestamp))
             position = new(timestamp, Delivered: 0, Incarnation: 0);
-        else if (OpaqueText.TryParse(text, Length, Length, out var body) && body[0] == Version)
+        else if (OpaqueText.TryParse(text, Length, Length + MaxRoutingKeyBytes, out var body) && body[0] == Version)
             position = Read(body, hash);
         else
             throw BadInput.Request(
@@ -78,8 +83,11 @@ internal static class FeedCursor
             new Timestamp(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             BinaryPrimitives.ReadInt32BigEndian(body[17..]),
             BinaryPrimitives.ReadInt64BigEndian(body[21..])
-        );
-        return position.Delivered >= 0
+        )
+        {
+            ExpiredKey = body[Length..].ToArray(),
+        };
+        return position.Delivered == 0 || (position.Delivered > 0 && position.ExpiredKey.IsEmpty)
             ? position
             : throw BadInput.Request("The cursor is invalid; use one that this feed returned.");
     }

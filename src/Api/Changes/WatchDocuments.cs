@@ -27,9 +27,13 @@ public sealed record WatchRow(
     string Version,
     [property: Description("The live version that it replaced; absent when the key did not exist.")] string? Prev,
     [property: Description("The transaction that wrote it; absent for a write outside a transaction.")] string? TxnId,
-    [property: Description("When it expires, RFC 3339. The expiry itself makes no event.")] string? ExpiresAt,
+    [property: Description("When it expires, RFC 3339.")] string? ExpiresAt,
     string? ContentType,
     string? Value,
     JsonElement? Json,
     string? Value64
-);
+)
+{
+    [Description("true: a delete because the version prev expired. Its own version is that time. Otherwise absent.")]
+    public bool? Expired { get; init; }
+}

@@ -17,7 +17,7 @@ internal static class WatchRoutes
             .WithSummary("Follow changes")
             .WithDescription(
                 "Returns every committed version of a keyspace once, ordered by version and then by key. "
-                    + "The writes of a transaction come together."
+                    + "The writes of a transaction come together. A key that expires has a delete with expired."
             )
             .WithPath("keyspace", "Name of the keyspace.")
             .WithQuery("prefix", "Only keys that begin with this.")

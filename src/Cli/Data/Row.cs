@@ -17,10 +17,16 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
     /// <summary>In a history: the time of the commit.</summary>
     public DateTimeOffset? Time { get; init; }
 
+    /// <summary>In a watch: whether the key was deleted because it expired.</summary>
+    public bool IsExpired { get; init; }
+
     /// <summary>In a watch: where to continue.</summary>
     public string? Cursor { get; init; }
 
-    public string ShownValue => Value is { } value ? Shown.Value(value.Bytes) : "(deleted)";
+    public string ShownValue =>
+        Value is { } value ? Shown.Value(value.Bytes)
+        : IsExpired ? "(expired)"
+        : "(deleted)";
 
     /// <param name="output">Gets one line.</param>
     /// <param name="isExact">
@@ -38,6 +44,8 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
                 WriteValue(json, value, isExact);
             if (IsDeleted || IsOfDelete)
                 json.WriteBoolean("deleted", IsDeleted);
+            if (IsExpired)
+                json.WriteBoolean("expired", value: true);
             if (ExpiresAt is not null)
                 json.WriteString("expiresAt", Shown.Time(ExpiresAt));
             if (Version is not null)

@@ -48,6 +48,7 @@ internal sealed class WatchVerb : KeyspaceVerb
             )
             {
                 IsDeleted = change.IsDeleted,
+                IsExpired = change.IsExpired,
                 Cursor = change.Cursor,
             };
             if (context.Output.IsJson)

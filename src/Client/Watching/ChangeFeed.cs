@@ -75,6 +75,9 @@ internal static class ChangeFeed
             row.Prev,
             row.ExpiresAt,
             change.Id
-        );
+        )
+        {
+            IsExpired = row.Expired,
+        };
     }
 }

@@ -87,6 +87,8 @@ internal sealed record RowDocument
 
     public bool Deleted { get; init; }
 
+    public bool Expired { get; init; }
+
     public bool Found { get; init; }
 
     /// <summary>Of a delete; null for other writes, and from nodes of earlier versions.</summary>

@@ -6,8 +6,11 @@ namespace GrainDb.Engine.Changes;
 /// <summary>
 /// Merges the changes of several sources, which are ranges of one keyspace, into the one order of a feed: by version,
 /// then by routing key. A change is delivered once every source is resolved up to its version. So the writes of one
-/// transaction come together, whichever ranges they are in, and each change always has the same position. Not
-/// thread-safe.
+/// transaction come together, whichever ranges they are in, and each change always has the same position.
+/// <para>
+/// The expiries at a timestamp come before its commits. They can arrive in several answers, and are delivered as soon
+/// as all those of lower keys are known. For that the sources must be in the order of their keys. Not thread-safe.
+/// </para>
 /// </summary>
 public sealed class ChangeMerger
 {
@@ -22,7 +25,10 @@ public sealed class ChangeMerger
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(sources, 1);
         _from = from;
-        _sources = [.. Enumerable.Range(0, sources).Select(_ => new Source(from.CompleteUpTo))];
+        _sources =
+        [
+            .. Enumerable.Range(0, sources).Select(_ => new Source(from.CompleteUpTo) { ExpiredKey = from.ExpiredKey }),
+        ];
         Position = from;
     }
 
@@ -41,6 +47,9 @@ public sealed class ChangeMerger
     /// <summary>The version up to which a source was read. Its next request begins there.</summary>
     public Timestamp FrontierOf(int source) => _sources[source].Frontier;
 
+    /// <summary>The next request's <see cref="RangeChanges.ExpiredKey"/>.</summary>
+    public ReadOnlyMemory<byte> ExpiredKeyOf(int source) => _sources[source].ExpiredKey;
+
     /// <summary>Whether a source has changes that were not delivered yet.</summary>
     public bool HasWaiting(int source) => _sources[source].Count > 0;
 
@@ -51,7 +60,7 @@ public sealed class ChangeMerger
         var to = _sources[source];
         foreach (var change in answer.Changes)
         {
-            if (change.Version <= to.Frontier)
+            if (to.Has(change))
                 continue; // already received with an earlier answer
             to.Changes.Enqueue(change);
             to.Count++;
@@ -59,7 +68,10 @@ public sealed class ChangeMerger
             WaitingBytes += change.Bytes;
         }
 
-        to.Frontier = Timestamp.Later(to.Frontier, answer.Resolved);
+        if (answer.Resolved > to.Frontier)
+            (to.Frontier, to.ExpiredKey) = (answer.Resolved, default);
+        if (answer.Changes is [.., var last] && !to.Has(last))
+            to.ExpiredKey = last.Key; // above the frontier, an answer has only expiries
     }
 
     /// <summary>Takes the next complete changes.</summary>
@@ -100,24 +112,54 @@ public sealed class ChangeMerger
                 complete.Add((index, _sources[index].Changes.Dequeue()));
         }
 
+        // The expiries just above, as far as the first source that may still have more of them.
+        for (var index = 0; index < _sources.Length; index++)
+        {
+            while (
+                _sources[index].Changes.TryPeek(out var change)
+                && change.IsExpiry
+                && change.Version.Previous == resolved
+            )
+                complete.Add((index, _sources[index].Changes.Dequeue()));
+            if (_sources[index].Frontier == resolved)
+                break;
+        }
+
         complete.Sort(
             static (left, right) =>
-                left.Change.Version != right.Change.Version
-                    ? left.Change.Version.CompareTo(right.Change.Version)
-                    : left.Change.Key.Span.SequenceCompareTo(right.Change.Key.Span)
+                left.Change.Version != right.Change.Version ? left.Change.Version.CompareTo(right.Change.Version)
+                : left.Change.IsExpiry != right.Change.IsExpiry ? right.Change.IsExpiry.CompareTo(left.Change.IsExpiry)
+                : left.Change.Key.Span.SequenceCompareTo(right.Change.Key.Span)
         );
         for (int first = 0, end; first < complete.Count; first = end)
         {
             var version = complete[first].Change.Version;
             end = first + 1;
+            if (complete[first].Change.IsExpiry)
+            {
+                MergeExpiry(complete[first].Source, complete[first].Change);
+                continue;
+            }
+
             while (end < complete.Count && complete[end].Change.Version == version)
                 end++;
             MergeOne(version, complete.GetRange(first, end - first));
         }
     }
 
+    /// <summary>Queues an expiry, unless the reader has already come to the commits of its timestamp.</summary>
+    private void MergeExpiry(int source, RangeChange change)
+    {
+        if (change.Version == _from.Timestamp && _from.Delivered > 0)
+            Release(source, change);
+        else
+            _ready.Enqueue(
+                (new(change.Version, Delivered: 0, _from.Incarnation) { ExpiredKey = change.Key }, source, change)
+            );
+    }
+
     /// <summary>
-    /// Queues all changes of one version. The reader may already have received a part of the first version.
+    /// Queues all commits of one version. The reader may already have received a part of the first version.
     /// The delete of a key that did not exist is no change. But it counts in positions, because nodes of earlier
     /// versions deliver it, and their cursors must mean the same here.
     /// </summary>
@@ -151,6 +193,9 @@ public sealed class ChangeMerger
         /// <summary>The version up to which the source was read.</summary>
         public Timestamp Frontier { get; set; } = frontier;
 
+        /// <summary>The key up to which the expiries just above the frontier were read; empty for none.</summary>
+        public ReadOnlyMemory<byte> ExpiredKey { get; set; }
+
         /// <summary>Changes above the version up to which all sources are complete.</summary>
         public Queue<RangeChange> Changes { get; } = new();
 
@@ -159,5 +204,14 @@ public sealed class ChangeMerger
 
         /// <summary>The highest version among them; zero if there are none.</summary>
         public Timestamp Highest { get; set; }
+
+        /// <summary>Whether a change was read already.</summary>
+        public bool Has(RangeChange change) =>
+            change.Version <= Frontier
+            || (
+                change.IsExpiry
+                && change.Version.Previous == Frontier
+                && change.Key.Span.SequenceCompareTo(ExpiredKey.Span) <= 0
+            );
     }
 }

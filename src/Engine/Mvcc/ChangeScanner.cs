@@ -1,13 +1,13 @@
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>
-/// One slice of a walk over all versions, which selects those of a time interval. It skips blocks without versions that
-/// are new enough.
+/// One slice of a walk over all versions, which selects those of a time interval and the expiries in it. It skips
+/// blocks that can have neither.
 /// </summary>
 internal readonly ref struct ChangeScanner(VersionSlabs slabs, ChangeSelection selection)
 {
     /// <summary>The most versions and skipped blocks of one slice.</summary>
-    private const int MaxExamined = 2 * 1024;
+    public const int MaxExamined = 2 * 1024;
 
     /// <summary>Scans from one entry to before another one.</summary>
     /// <returns>The position of the next slice; the end if nothing is left.</returns>
@@ -21,6 +21,12 @@ internal readonly ref struct ChangeScanner(VersionSlabs slabs, ChangeSelection s
             if (leaf.NewestTimestamp > selection.After.Value)
             {
                 ScanLeaf(leaf, index, end);
+                examined += end - index;
+            }
+
+            if (leaf.MayExpire && selection.WithExpiries)
+            {
+                ScanExpiries(leaf, index, end);
                 examined += end - index;
             }
 
@@ -42,6 +48,38 @@ internal readonly ref struct ChangeScanner(VersionSlabs slabs, ChangeSelection s
             selection.Add(ChangeAt(slabs, leaf, index));
         }
     }
+
+    private void ScanExpiries(LeafBlock leaf, int index, int end)
+    {
+        for (; index < end; index++)
+        {
+            var at = ExpiryOf(slabs, leaf, index);
+            if (selection.Contains(at) && selection.CountsExpiry(at, leaf.Entries[index].Key(slabs)))
+                selection.Add(ExpiryAsChange(slabs, leaf.Entries[index]));
+        }
+    }
+
+    /// <summary>Returns when a version expires; zero if it does not, or if a newer one replaces it before.</summary>
+    public static ulong ExpiryOf(VersionSlabs slabs, LeafBlock leaf, int index)
+    {
+        var at = leaf.Entries[index].ExpiresAt(slabs);
+        if (at <= leaf.Entries[index].Timestamp)
+            return 0;
+        if (!(index > 0 ? leaf.ContinuesKey(slabs, index) : leaf.ContinuesKeyOfPrevious(slabs)))
+            return at;
+        var newer = index > 0 ? leaf.Entries[index - 1] : leaf.Previous!.Entries[leaf.Previous.Count - 1];
+        return newer.Timestamp < at ? 0 : at;
+    }
+
+    public static MvccChange ExpiryAsChange(VersionSlabs slabs, in VersionEntry entry) =>
+        new(
+            slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength),
+            new MvccVersion(new(entry.ExpiresAt(slabs)), IsTombstone: true, ExpiresAt: default, Value: default),
+            new(entry.Timestamp)
+        )
+        {
+            IsExpiry = true,
+        };
 
     public static MvccChange ChangeAt(VersionSlabs slabs, LeafBlock leaf, int index)
     {

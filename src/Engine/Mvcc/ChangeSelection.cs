@@ -5,8 +5,9 @@ namespace GrainDb.Engine.Mvcc;
 /// <summary>
 /// Collects the changes for one answer, in any order of timestamps, and keeps the oldest ones that fit. If a limit is
 /// exceeded, all changes with the newest timestamp are removed, and <see cref="UpTo"/> moves below it. So the selection
-/// always has all changes of its time interval. The last remaining timestamp is never removed, however many changes it
-/// has.
+/// always has all changes of its time interval. The last remaining timestamp is never removed, however many commits
+/// it has. But any number of keys can expire at one timestamp, so of these only the first are kept
+/// (<see cref="IsCut"/>).
 /// </summary>
 public sealed class ChangeSelection
 {
@@ -43,6 +44,18 @@ public sealed class ChangeSelection
     /// <summary>Inclusive upper bound. It never rises.</summary>
     public Timestamp UpTo { get; private set; }
 
+    /// <summary>Whether expiries count as changes.</summary>
+    public bool WithExpiries { get; init; }
+
+    /// <summary>The expiries at the timestamp after <see cref="After"/> count only for keys above this one.</summary>
+    public ReadOnlyMemory<byte> ExpiredKey { get; init; }
+
+    /// <summary>Whether the selection has only the first expiries at <see cref="UpTo"/>, and nothing else.</summary>
+    public bool IsCut => _groups.TryGetValue(UpTo.Value, out var group) && group.IsCut;
+
+    /// <summary>The selection has all changes up to this timestamp.</summary>
+    public Timestamp Resolved => IsCut ? UpTo.Previous : UpTo;
+
     /// <summary>The number of changes.</summary>
     public int Count { get; private set; }
 
@@ -52,9 +65,13 @@ public sealed class ChangeSelection
     /// <summary>Whether the key is selected.</summary>
     public bool Counts(ReadOnlySpan<byte> routingKey) => _filter?.Invoke(routingKey) ?? true;
 
+    /// <summary>Whether the expiry of a key is selected, if its timestamp is.</summary>
+    public bool CountsExpiry(ulong at, ReadOnlySpan<byte> routingKey) =>
+        (at - 1 != After.Value || routingKey.SequenceCompareTo(ExpiredKey.Span) > 0) && Counts(routingKey);
+
     /// <summary>
-    /// Adds a change, for which <see cref="Contains"/> and <see cref="Counts"/> must be true. Changes with the same
-    /// timestamp must come in the order of their keys.
+    /// Adds a change, for which <see cref="Contains"/> and <see cref="Counts"/> or <see cref="CountsExpiry"/> must be
+    /// true. The commits of one timestamp must come in the order of their keys, and so must its expiries.
     /// </summary>
     public void Add(in MvccChange change)
     {
@@ -65,7 +82,22 @@ public sealed class ChangeSelection
             _newestFirst.Enqueue(group, ulong.MaxValue - timestamp);
         }
 
-        group.Changes.Add(change);
+        if (!change.IsExpiry)
+        {
+            group.Changes.Add(change);
+        }
+        else if (group.Expiries?.Count >= _maxChanges || group.ExpiryBytes >= _maxBytes)
+        {
+            // These expiries alone reach a limit, so no other timestamp is left.
+            (group.IsCut, UpTo) = (true, change.Version.Timestamp);
+            return;
+        }
+        else
+        {
+            (group.Expiries ??= []).Add(change);
+            group.ExpiryBytes += change.Bytes;
+        }
+
         group.Bytes += change.Bytes;
         Count++;
         _bytes += change.Bytes;
@@ -73,12 +105,18 @@ public sealed class ChangeSelection
             RemoveNewest();
     }
 
-    /// <summary>Returns the changes, ordered by timestamp and then by key.</summary>
+    /// <summary>Returns the changes, ordered by timestamp, with expiries first, and then by key.</summary>
     public List<MvccChange> ToList()
     {
         var changes = new List<MvccChange>(Count);
         foreach (var group in _groups.Values.OrderBy(group => group.Timestamp))
-            changes.AddRange(group.Changes);
+        {
+            if (group.Expiries is { } expiries)
+                changes.AddRange(expiries);
+            if (!group.IsCut)
+                changes.AddRange(group.Changes);
+        }
+
         return changes;
     }
 
@@ -86,7 +124,7 @@ public sealed class ChangeSelection
     {
         var newest = _newestFirst.Dequeue();
         _groups.Remove(newest.Timestamp);
-        Count -= newest.Changes.Count;
+        Count -= newest.Changes.Count + (newest.Expiries?.Count ?? 0);
         _bytes -= newest.Bytes;
         UpTo = new Timestamp(newest.Timestamp).Previous;
     }
@@ -97,6 +135,14 @@ public sealed class ChangeSelection
 
         public List<MvccChange> Changes { get; } = [];
 
+        public List<MvccChange>? Expiries { get; set; }
+
+        /// <summary>Of changes and expiries.</summary>
         public long Bytes { get; set; }
+
+        public long ExpiryBytes { get; set; }
+
+        /// <summary>Whether expiries were left out.</summary>
+        public bool IsCut { get; set; }
     }
 }

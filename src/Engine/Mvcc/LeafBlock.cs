@@ -43,6 +43,9 @@ internal sealed class LeafBlock : TreeBlock
     /// <summary>An upper bound of the block's timestamps. It is not lowered when versions are removed.</summary>
     public ulong NewestTimestamp;
 
+    /// <summary>Whether a version in the block may have an expiry. It stays set when versions are removed.</summary>
+    public bool MayExpire;
+
     public PrefixSlots Prefixes;
     public EntrySlots Entries;
 
@@ -110,6 +113,7 @@ internal sealed class LeafBlock : TreeBlock
         Count++;
         LastInsert = index;
         NewestTimestamp = Math.Max(NewestTimestamp, entry.Timestamp);
+        MayExpire |= entry.Expires;
     }
 
     /// <summary>
@@ -122,6 +126,7 @@ internal sealed class LeafBlock : TreeBlock
         target.Count = Count - index;
         target.Skip = Skip;
         target.NewestTimestamp = NewestTimestamp;
+        target.MayExpire = MayExpire;
         Count = index;
         LastInsert = NoInsert;
     }
@@ -136,6 +141,7 @@ internal sealed class LeafBlock : TreeBlock
         Count = total;
         LastInsert = NoInsert;
         NewestTimestamp = Math.Max(NewestTimestamp, next.NewestTimestamp);
+        MayExpire |= next.MayExpire;
     }
 
     /// <summary>Changes the number of omitted bytes, and recomputes all prefixes.</summary>

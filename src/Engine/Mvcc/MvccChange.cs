@@ -11,6 +11,12 @@ namespace GrainDb.Engine.Mvcc;
 /// </param>
 public readonly record struct MvccChange(ReadOnlyMemory<byte> Key, MvccVersion Version, Timestamp Previous)
 {
+    /// <summary>
+    /// Whether the version <see cref="Previous"/> expired. <see cref="Version"/> is then a tombstone at the expiry,
+    /// which the store does not contain.
+    /// </summary>
+    public bool IsExpiry { get; init; }
+
     /// <summary>The size of key and value in bytes.</summary>
     public int Bytes => Key.Length + Version.Value.Length;
 }

@@ -13,7 +13,7 @@ public sealed partial class MvccStore
     public Timestamp? RecentAfter => _recent?.CompleteAfter;
 
     /// <summary>The memory of the remembered versions, which <see cref="AllocatedBytes"/> leaves out.</summary>
-    internal long RecentBytes => _recent?.AllocatedBytes ?? 0;
+    internal long RecentBytes => (_recent?.AllocatedBytes ?? 0) + (_expiries?.AllocatedBytes ?? 0);
 
     /// <summary>
     /// Begins to remember added versions, so that <see cref="TryRecentChanges"/> finds them without a walk. Only a
@@ -24,8 +24,8 @@ public sealed partial class MvccStore
 
     internal void RememberRecent(Timestamp newest, int maxVersions) => _recent ??= new(newest, maxVersions);
 
-    /// <summary>Stops remembering recent versions.</summary>
-    public void ForgetRecent() => _recent = null;
+    /// <summary>Stops remembering recent versions and expiries.</summary>
+    public void ForgetRecent() => (_recent, _expiries) = (null, null);
 
     /// <summary>Adds the remembered changes of an interval of keys to a selection.</summary>
     /// <param name="start">Inclusive start; empty for the first key.</param>

@@ -534,6 +534,8 @@ public sealed partial class MvccStore
             return false;
         Insert(position, key, timestamp, tombstone, expiresAt, value);
         _recent?.Add(key, timestamp);
+        if (expiresAt != 0)
+            _expiries?.Add(expiresAt, key);
         return true;
     }
 

@@ -28,7 +28,20 @@ internal sealed class ChangeInterval
     public byte[]? End { get; }
 
     public ChangeSelection Select(Timestamp after, Timestamp upTo) =>
-        new(after, upTo, _request.MaxChanges, _request.MaxBytes, _filter);
+        new(after, upTo, _request.MaxChanges, _request.MaxBytes, _filter)
+        {
+            WithExpiries = _request.WithExpiries,
+            ExpiredKey = after == _request.After ? _request.ExpiredKey : default,
+        };
+
+    /// <summary>Whether the feed wants expiries, and the interval may have some in a time interval.</summary>
+    public bool MayHaveExpiry(MvccStore store, Timestamp after, Timestamp upTo) =>
+        _request.WithExpiries && store.MayHaveExpiry(Start, End, End is not null, after, upTo, _filter);
+
+    /// <summary>Adds the expiries that the store remembers, if the feed wants them.</summary>
+    /// <returns>False if some may be missing. The selection is then unusable.</returns>
+    public bool TryAddExpiries(MvccStore store, ChangeSelection into) =>
+        !into.WithExpiries || store.TryRecentExpiries(Start, End, End is not null, into);
 
     /// <summary>Whether the interval may have changes in a time interval.</summary>
     public bool MayHaveChange(MvccStore store, Timestamp after, Timestamp upTo) =>

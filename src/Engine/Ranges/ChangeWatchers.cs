@@ -24,8 +24,11 @@ internal sealed class ChangeWatchers
     {
         public ChangeInterval Interval { get; } = interval;
 
-        /// <summary>The request knows all changes of its interval up to this timestamp.</summary>
+        /// <summary>The request knows all commits of its interval up to this timestamp.</summary>
         public Timestamp Seen { get; set; } = seen;
+
+        /// <summary>The same for expiries. Ticks look for those, so that they cost a commit nothing.</summary>
+        public Timestamp SeenExpiries { get; set; } = seen;
 
         /// <summary>
         /// If the range is complete up to this timestamp, the request gets an answer even without changes.
@@ -54,6 +57,25 @@ internal sealed class ChangeWatchers
                 (concerned ??= []).Add(watcher);
             else
                 watcher.Seen = Timestamp.Later(watcher.Seen, resolved);
+        }
+
+        return Take(concerned);
+    }
+
+    /// <summary>Removes and returns the watchers of which a key may have expired.</summary>
+    /// <param name="store">The range's versions.</param>
+    /// <param name="resolved">The timestamp up to which they are complete.</param>
+    public List<Watcher>? TakeExpired(MvccStore store, Timestamp resolved)
+    {
+        List<Watcher>? concerned = null;
+        foreach (var watcher in _watchers)
+        {
+            if (resolved <= watcher.SeenExpiries)
+                continue;
+            if (watcher.Interval.MayHaveExpiry(store, watcher.SeenExpiries, resolved))
+                (concerned ??= []).Add(watcher);
+            else
+                watcher.SeenExpiries = resolved;
         }
 
         return Take(concerned);

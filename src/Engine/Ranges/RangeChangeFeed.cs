@@ -13,7 +13,8 @@ namespace GrainDb.Engine.Ranges;
 /// Reads the changes of a range: all versions after a timestamp, up to one below which no new version can appear. That
 /// timestamp is the one that a read of the present gets, so it is at most milliseconds behind the clock. It is returned
 /// only if a read at it could be answered, so the next leader begins above it. While there are readers, the leader
-/// remembers the newest versions. For older ones it walks over all versions, in slices between other work.
+/// remembers the newest versions. For older ones it walks over all versions, in slices between other work. An
+/// expiry at or below that timestamp is final too, because no commit can still replace its version in time.
 /// <para>
 /// Public members may be called on any thread, without the replica's gate. Of the internal members,
 /// <see cref="TakeConcerned"/> and <see cref="Bound"/> require the gate, and the others must be called without it.
@@ -71,12 +72,14 @@ public sealed class RangeChangeFeed
         var interval = new ChangeInterval(request, _leadership.Descriptor, _leadership.Options.Partitioning);
         var after = request.After;
         var mayWait = wait > TimeSpan.Zero;
+        var hasFilled = false;
         lock (_replica.Gate)
             _leadership.Requests.Count();
         while (true)
         {
             ChangeSelection selection;
             bool isRemembered;
+            var fills = false;
             ChangeWatchers.Watcher? watcher = null;
             lock (_replica.Gate)
             {
@@ -86,14 +89,28 @@ public sealed class RangeChangeFeed
                 _replica.Store.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
+                if (isRemembered && !interval.TryAddExpiries(_replica.Store, selection))
+                {
+                    (selection, isRemembered) = (interval.Select(after, Resolved()), false);
+                    fills =
+                        !hasFilled
+                        && _replica.Store.RememberExpiries(selection, _replica.Options.Capacity.RecentChanges);
+                }
 
                 // Begin to watch before leaving the gate, so that versions applied from now on are noticed.
-                if (mayWait && !(isRemembered && HasResult(selection, request)))
+                if (mayWait && !fills && !(isRemembered && HasResult(selection, request)))
                 {
                     watcher = new(interval, selection.UpTo, request.AtLeast, until);
                     if (!_watchers.TryAdd(watcher))
                         return RangeChangesResult.Failed(TooManyWatchers());
                 }
+            }
+
+            hasFilled = fills;
+            if (fills)
+            {
+                await FillExpiriesAsync();
+                continue;
             }
 
             try
@@ -107,7 +124,7 @@ public sealed class RangeChangeFeed
                         : new RangeChangesResult
                         {
                             Changes = selection.ToList().ConvertAll(ToChange),
-                            Resolved = selection.UpTo,
+                            Resolved = selection.Resolved,
                         };
                 }
 
@@ -127,20 +144,30 @@ public sealed class RangeChangeFeed
     }
 
     /// <summary>
-    /// Ends requests that have waited long enough, and stops remembering versions that no request needs.
+    /// Wakes requests whose keys have expired, ends those that have waited long enough, and stops remembering versions
+    /// that no request needs.
     /// </summary>
     internal void Tick()
     {
         List<ChangeWatchers.Watcher>? overdue;
+        List<ChangeWatchers.Watcher>? expired = null;
         lock (_replica.Gate)
         {
             var now = _time.GetTimestamp();
             overdue = _watchers.TakeOverdue(now);
+            if (
+                _watchers.Count > 0
+                && _leadership.Refusal is null
+                && _replica.IsLoaded
+                && _replica.Store.HasExpiringVersions
+            )
+                expired = _watchers.TakeExpired(_replica.Store, Resolved());
             if (_watchers.Count == 0 && _replica.IsLoaded && _time.GetElapsedTime(_askedAt, now) >= RememberFor)
                 _replica.Store.ForgetRecent();
         }
 
         Wake(overdue, mayWait: false);
+        Wake(expired, mayWait: true);
     }
 
     /// <summary>
@@ -230,6 +257,22 @@ public sealed class RangeChangeFeed
         return null;
     }
 
+    /// <summary>All requests that need the next expiries share this walk, so none depends on another.</summary>
+    private async ValueTask FillExpiriesAsync()
+    {
+        for (var slices = 1; ; slices++)
+        {
+            lock (_replica.Gate)
+            {
+                if (_leadership.Refusal is not null || !_replica.Store.FillExpiries())
+                    return;
+            }
+
+            if (slices % SnapshotReading.SlicesPerTurn == 0)
+                await Task.Yield();
+        }
+    }
+
     private static RangeChange ToChange(MvccChange change)
     {
         var version = change.Version;
@@ -244,7 +287,10 @@ public sealed class RangeChangeFeed
             contentType,
             value,
             transaction
-        );
+        )
+        {
+            IsExpiry = change.IsExpiry,
+        };
     }
 
     private Failure Compacted(Timestamp after) =>

@@ -211,7 +211,10 @@ internal sealed class ChangeStream : IChangeStream
             change.ContentType,
             change.Value,
             change.Transaction
-        );
+        )
+        {
+            IsExpiry = change.IsExpiry,
+        };
 
     /// <summary>Waits briefly until every range is complete up to the present, or there are changes.</summary>
     private async Task ResolveUpToNowAsync(CancellationToken cancellationToken)

@@ -57,6 +57,8 @@ internal sealed class RangeReading(
                             request with
                             {
                                 Generation = known.Generation,
+                                // Nodes of earlier versions would refuse the cursor of an expiry.
+                                WithExpiries = snapshot.KnowsExpiries,
                                 Wait = WaitOf(budget, wait),
                             },
                             cancellationToken

@@ -65,6 +65,7 @@ internal sealed class StreamGeneration
             return template with
             {
                 After = after,
+                ExpiredKey = Merger.ExpiredKeyOf(index),
                 AtLeast = after < _wanted ? _wanted : Timestamp.Max,
                 Feed = _feed,
                 Hold = Merger.Position.CompleteUpTo,

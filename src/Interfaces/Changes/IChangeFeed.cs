@@ -69,7 +69,7 @@ public interface IChangeStream : IAsyncDisposable
 /// <param name="End">Why the feed ended, without changes; null while it continues.</param>
 public readonly record struct ChangeBatch(IReadOnlyList<FeedChange> Changes, FeedPosition Position, Failure? End);
 
-/// <summary>One committed version in a feed.</summary>
+/// <summary>One committed version in a feed, or the expiry of one.</summary>
 /// <param name="Position">The position after this change.</param>
 /// <param name="Key">The user's key.</param>
 /// <param name="Version">Its commit timestamp.</param>
@@ -89,4 +89,10 @@ public readonly record struct FeedChange(
     string ContentType,
     ReadOnlyMemory<byte> Value,
     TransactionId Transaction
-);
+)
+{
+    /// <summary>
+    /// Whether the version <see cref="Previous"/> expired. Such a change is a deletion whose version is the expiry.
+    /// </summary>
+    public bool IsExpiry { get; init; }
+}

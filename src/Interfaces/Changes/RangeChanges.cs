@@ -64,14 +64,25 @@ public sealed record RangeChanges
     /// <summary>The position of the feed's reader, from which it can reconnect.</summary>
     [Id(10)]
     public Timestamp Hold { get; init; }
+
+    /// <summary>Whether expiries count as changes. Leaders of earlier versions ignore it.</summary>
+    [Id(11)]
+    public bool WithExpiries { get; init; }
+
+    /// <summary>
+    /// The routing key up to which the reader has the expiries at the timestamp that follows <see cref="After"/>; empty
+    /// for none.
+    /// </summary>
+    [Id(12)]
+    public ReadOnlyMemory<byte> ExpiredKey { get; init; }
 }
 
-/// <summary>One committed version.</summary>
+/// <summary>One committed version, or the expiry of one.</summary>
 /// <param name="Key">The routing key.</param>
 /// <param name="Version">Its commit timestamp.</param>
 /// <param name="Deleted">Whether it is a tombstone.</param>
 /// <param name="Previous">The live version that it replaced; zero when the key did not exist.</param>
-/// <param name="ExpiresAt">When it expires; zero for never. The expiry itself makes no change.</param>
+/// <param name="ExpiresAt">When it expires; zero for never.</param>
 /// <param name="ContentType">Its media type; empty for none.</param>
 /// <param name="Value">Its bytes; empty for a tombstone. The memory is immutable and may be held.</param>
 /// <param name="Transaction">The transaction that wrote it; none for a write outside a transaction.</param>
@@ -87,6 +98,12 @@ public readonly record struct RangeChange(
     [property: Id(7)] Transactions.TransactionId Transaction
 )
 {
+    /// <summary>
+    /// Whether the version <see cref="Previous"/> expired. Such a change is a deletion whose version is the expiry.
+    /// </summary>
+    [Id(8)]
+    public bool IsExpiry { get; init; }
+
     /// <summary>Bytes of key and value.</summary>
     public int Bytes => Key.Length + Value.Length;
 }
@@ -101,7 +118,8 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
 
     /// <summary>
     /// All versions of the interval above <see cref="RangeChanges.After"/> and at or below <see cref="Resolved"/>, by
-    /// version, then by routing key.
+    /// version, then by routing key. The expiries at a timestamp come before its commits. If they do not fit, the
+    /// answer has only the first of them, and <see cref="Resolved"/> is just below them.
     /// </summary>
     [Id(1)]
     public IReadOnlyList<RangeChange> Changes { get; init; } = [];

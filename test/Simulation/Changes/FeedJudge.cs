@@ -9,65 +9,76 @@ using GrainDb.Simulation.Cluster;
 namespace GrainDb.Simulation.Changes;
 
 /// <summary>
-/// Compares what a feed gave with what is there: every committed version up to its position once, and nothing else.
+/// Compares what a feed gave with what is there: every change and every expiry up to its position once, and nothing
+/// else.
 /// </summary>
 internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, RangeReplica> replicas)
 {
+    private readonly record struct Event(string Key, Timestamp Version, bool IsExpiry);
+
+    private readonly record struct Content(bool Deleted, Timestamp Previous, Timestamp ExpiresAt, string Value);
+
     public IEnumerable<string> Judge(FeedReader reader)
     {
-        var given = new Dictionary<(string Key, Timestamp Version), RangeChange>();
+        var given = new Dictionary<Event, Content>();
         foreach (var change in reader.Given)
         {
-            if (!given.TryAdd((Encoding.UTF8.GetString(change.Key.Span), change.Version), change))
-                yield return $"feed: {Encoding.UTF8.GetString(change.Key.Span)} at {change.Version} has two positions";
+            var which = new Event(Encoding.UTF8.GetString(change.Key.Span), change.Version, change.IsExpiry);
+            if (!given.TryAdd(which, ContentOf(change)))
+                yield return $"feed: {which} has two positions";
         }
 
-        foreach (var key in cluster.Keys)
+        foreach (var (which, wanted) in cluster.Keys.Concat(cluster.ExpiringKeys).SelectMany(EventsOf))
         {
-            foreach (var violation in Compare(key, Chain(cluster.RangeOf(key), key), reader.CompleteUpTo, given))
-                yield return violation;
+            if (!given.Remove(which, out var content))
+            {
+                if (which.Version <= reader.CompleteUpTo)
+                    yield return $"feed: {which} was never given, and everything up to {reader.CompleteUpTo} was";
+            }
+            else if (content != wanted)
+            {
+                yield return $"feed: {which} was given as {content}, and must be {wanted}";
+            }
         }
 
-        foreach (var (key, version) in given.Keys)
-            yield return $"feed: {key} at {version} was given, and never committed";
+        foreach (var which in given.Keys)
+            yield return $"feed: {which} was given, and never happened";
     }
 
-    /// <summary>Takes what is right out of what was given.</summary>
-    private static IEnumerable<string> Compare(
-        string key,
-        IEnumerable<MvccVersion> chain,
-        Timestamp completeUpTo,
-        Dictionary<(string Key, Timestamp Version), RangeChange> given
-    )
-    {
-        var live = Timestamp.Zero;
-        foreach (var version in chain)
-        {
-            if (!given.Remove((key, version.Timestamp), out var change))
-            {
-                if (version.Timestamp <= completeUpTo)
-                    yield return $"feed: {key} at {version.Timestamp} was never given, "
-                        + $"and everything up to {completeUpTo} was";
-            }
-            else if (
-                change.Deleted != version.IsTombstone
-                || change.Previous != live
-                || !change.Value.Span.SequenceEqual(
-                    version.IsTombstone ? default : StoredValue.Read(version.Value).Value.Span
-                )
-            )
-            {
-                yield return $"feed: {key} at {version.Timestamp} was given as {change}, which is not what was written";
-            }
+    private static Content ContentOf(RangeChange change) =>
+        new(change.Deleted, change.Previous, change.ExpiresAt, Encoding.Latin1.GetString(change.Value.Span));
 
-            live = version.IsTombstone ? Timestamp.Zero : version.Timestamp;
-        }
-    }
-
-    private IEnumerable<MvccVersion> Chain(SimulatedRange range, string key)
+    /// <summary>Returns what a feed must give for a key, also in the future.</summary>
+    private IEnumerable<(Event, Content)> EventsOf(string key)
     {
         var versions = new List<MvccVersion>();
-        replicas(range).Store.History(Encoding.UTF8.GetBytes(key), int.MaxValue, versions);
-        return versions.OrderBy(version => version.Timestamp);
+        replicas(cluster.RangeOf(key)).Store.History(Encoding.UTF8.GetBytes(key), int.MaxValue, versions);
+        var (live, expiresAt) = (Timestamp.Zero, Timestamp.Zero);
+        foreach (var version in versions.OrderBy(version => version.Timestamp))
+        {
+            if (!expiresAt.IsZero && expiresAt <= version.Timestamp)
+            {
+                yield return Expiry();
+                (live, expiresAt) = (Timestamp.Zero, Timestamp.Zero);
+            }
+
+            var value = version.IsTombstone
+                ? ""
+                : Encoding.Latin1.GetString(StoredValue.Read(version.Value).Value.Span);
+            if (value != ExpiringClient.Keeps)
+                expiresAt = version.ExpiresAt;
+            if (!version.IsTombstone || !live.IsZero)
+                yield return (
+                    new(key, version.Timestamp, IsExpiry: false),
+                    new(version.IsTombstone, live, expiresAt, value)
+                );
+            live = version.IsTombstone ? Timestamp.Zero : version.Timestamp;
+        }
+
+        if (!expiresAt.IsZero)
+            yield return Expiry();
+
+        (Event, Content) Expiry() =>
+            (new(key, expiresAt, IsExpiry: true), new(Deleted: true, live, Timestamp.Zero, ""));
     }
 }

@@ -80,8 +80,10 @@ internal sealed class FeedReader
         var request = new RangeChanges
         {
             After = merger.FrontierOf(source),
+            ExpiredKey = merger.ExpiredKeyOf(source),
+            WithExpiries = true,
             Generation = asked.Descriptor.Generation,
-            MaxChanges = 1 + _random.Next(20),
+            MaxChanges = 1 + _random.Next(_cluster.ExpiringKeys.Count > 0 && _random.Next(3) == 0 ? 2 : 20),
             Wait = LongestWait * _random.NextDouble(),
             AtLeast = merger.HighestWaiting > merger.FrontierOf(source) ? merger.HighestWaiting : Timestamp.Max,
         };
@@ -106,7 +108,9 @@ internal sealed class FeedReader
     {
         if (
             last is { } before
-            && (change.Version, 0).CompareTo((before.Version, before.Key.Span.SequenceCompareTo(change.Key.Span))) <= 0
+            && (change.Version, !change.IsExpiry, 0).CompareTo(
+                (before.Version, !before.IsExpiry, before.Key.Span.SequenceCompareTo(change.Key.Span))
+            ) <= 0
         )
             _cluster.World.Fail($"feed: {Describe(change)} comes behind {Describe(before)}");
         if (

@@ -93,6 +93,9 @@ internal sealed class SimulatedCluster
     /// <summary>Keys that somebody wrote or meant to write, one character a byte.</summary>
     public HashSet<string> Keys { get; } = [];
 
+    /// <summary>Keys that can expire, which the checks of <see cref="Keys"/> do not allow for.</summary>
+    public HashSet<string> ExpiringKeys { get; } = [];
+
     public SettledChecks Settled { get; } = new();
 
     /// <summary>Whether troubles are still wanted; afterwards everything is mended.</summary>

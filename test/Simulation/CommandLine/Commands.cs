@@ -18,10 +18,10 @@ internal static class Commands
     private const string Usage = """
         usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
-                                  [--tiny | --no-tiny] [--histories | --no-histories]
+                                  [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
-                                  [--tiny | --no-tiny] [--histories | --no-histories]
+                                  [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--course X] [--policy X] [--tiny | --no-tiny]
@@ -41,6 +41,7 @@ internal static class Commands
           --splits           in every run that follows no course ranges are split; --no-splits: in none
           --moves            in every run that follows no course nodes join and are drained; --no-moves: in none
           --tiny             every run has tiny bounds; --no-tiny: none has. With --variant none has, unless you say so
+          --expiries         in every run a feed follows keys that expire; --no-expiries: in none
           --histories        in every run a client reads histories; --no-histories: in none. Likewise with --variant
           --regions          three regions with readers, delays and cuts between them; no course, and no joins or drains
           --tiny-memory      in every run that follows no course nodes get tiny memory budgets
@@ -90,6 +91,8 @@ internal static class Commands
                 "--no-moves" => Take(options with { Moves = false }),
                 "--tiny" => Take(options with { TinyBounds = true }),
                 "--no-tiny" => Take(options with { TinyBounds = false }),
+                "--expiries" => Take(options with { Expiries = true }),
+                "--no-expiries" => Take(options with { Expiries = false }),
                 "--histories" => Take(options with { Histories = true }),
                 "--no-histories" => Take(options with { Histories = false }),
                 "--regions" => Take(options with { Regions = true }),
