@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace GrainDb.Client.Tests;
 
 public sealed class KeptExpiryTests(ClusterFixture fixture)
@@ -70,6 +72,25 @@ public sealed class KeptExpiryTests(ClusterFixture fixture)
         await _carts.PutAsync("kept", "for ever", context: null, cancellationToken: Ending);
         await _carts.UpdateAsync("kept", _ => "merged", Ending);
         Assert.Null((await _carts.GetAsync("kept", Ending)).ExpiresAt);
+    }
+
+    [Fact]
+    public async Task Resolving_a_conflict_keeps_the_expiry()
+    {
+        await _db.CreateKeyspaceAsync("resolved", KeyspaceKind.Siblings, Ending);
+        var values = _db.EventualKeyspace("resolved").At(EventualLevel.All);
+        await values.PutAsync("k", "1", context: null, Hour, Ending);
+        await values.PutAsync("k", "2", context: null, Hour, Ending);
+        await values.UpdateAsync("k", _ => "3", Ending);
+        var expiry = Assert.NotNull((await values.GetAsync("k", Ending)).ExpiresAt);
+        var list = new Uri("/v1/conflicts?keyspace=resolved", UriKind.Relative);
+        var conflicts = JsonElement.Parse(await fixture.Cluster.Nodes[0].Http.GetStringAsync(list, Ending));
+
+        var id = conflicts.GetProperty("conflicts")[0].GetProperty("id").GetString();
+        await fixture.PostAsync($"/v1/conflicts/{id}/resolve", """{"value":"4"}""");
+
+        var resolved = await values.GetAsync("k", Ending);
+        Assert.Equal(("4", expiry), (Assert.Single(resolved.Values).Text, resolved.ExpiresAt));
     }
 
     [Fact]

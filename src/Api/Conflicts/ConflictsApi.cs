@@ -20,6 +20,7 @@ namespace GrainDb.Api.Conflicts;
 /// </summary>
 internal sealed class ConflictsApi(
     IEventualStore store,
+    IEventualStates states,
     IKeyspaceDirectory directory,
     IKeyspaceCatalog catalog,
     ApiOptions options,
@@ -112,11 +113,17 @@ internal sealed class ConflictsApi(
             );
             if (seen.Failure is not null)
                 return seen.Failure;
+            var expiry =
+                write.Kind == EventualWriteKind.Put
+                    ? EventualExpiry.Latest(states.Read(keyspace.Conflict, seen.State, seen.Now), seen.Now)
+                    : default;
             var result = await store.WriteAsync(
                 keyspace.Name,
                 write with
                 {
                     Context = seen.State.IsEmpty ? default : seen.Context,
+                    ExpiresAt = expiry.At,
+                    TimeToLive = expiry.TimeToLive,
                 },
                 level,
                 stamp,

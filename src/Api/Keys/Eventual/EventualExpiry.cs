@@ -1,4 +1,5 @@
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using Microsoft.AspNetCore.Http;
 
@@ -8,7 +9,7 @@ namespace GrainDb.Api.Keys.Eventual;
 /// The expiry of a PUT of an eventual key. A client keeps an expiry by sending the header of its read back. The header
 /// overrides <c>ttl</c>, so that a request can have both, and still expires on nodes that do not know the header.
 /// </summary>
-/// <param name="At">The time of the header; zero for none. It may have passed.</param>
+/// <param name="At">A fixed expiry; zero for none. It may have passed.</param>
 /// <param name="TimeToLive">The time that is left; null for never.</param>
 internal readonly record struct EventualExpiry(Timestamp At, TimeSpan? TimeToLive)
 {
@@ -24,7 +25,15 @@ internal readonly record struct EventualExpiry(Timestamp At, TimeSpan? TimeToLiv
                 $"{KeyHeaders.ExpiresAt} is '{QueryParameters.Shorten(text)}'; it must be an RFC 3339 time with its "
                     + $"offset, at most {Duration.Format(KeyLimits.MaxTimeToLive)} ahead."
             );
-        var at = Timestamp.FromTime(parsed.ToTime());
-        return new(at, TimeSpan.FromMilliseconds(Math.Max(1, at.Milliseconds - now.ToUnixTimeMilliseconds())));
+        return Fixed(Timestamp.FromTime(parsed.ToTime()), Timestamp.FromTime(now));
     }
+
+    /// <summary>The expiry for a value that replaces others: the latest of theirs.</summary>
+    public static EventualExpiry Latest(EventualContent replaced, Timestamp now) =>
+        replaced.Values.Count == 0 || replaced.Values.Any(value => value.ExpiresAt.IsZero)
+            ? default
+            : Fixed(replaced.Values.Max(value => value.ExpiresAt), now);
+
+    private static EventualExpiry Fixed(Timestamp at, Timestamp now) =>
+        new(at, TimeSpan.FromMilliseconds(Math.Max(1, at.Milliseconds - now.Milliseconds)));
 }
