@@ -1,7 +1,9 @@
 using System.Net;
+using System.Text.Json;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using Orleans.Serialization;
 using Xunit;
 
 namespace GrainDb.Server.Tests;
@@ -31,6 +33,42 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         );
 
         Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), (failure.Code, failure.Outcome));
+    }
+
+    [Fact]
+    public async Task In_a_grain_the_commit_waits_for_methods_that_the_delegate_does_not_await()
+    {
+        Assert.True(await silo.Get<IGrainFactory>().GetGrain<IHastyGrain>("hasty").IncrementAsync(keys: 100));
+
+        Assert.Equal(100, await _numbers.ScanAsync("hasty/", Token).CountAsync(entry => entry.Value == 1, Token));
+    }
+
+    [Fact]
+    public async Task Exceptions_keep_their_keys_on_the_way_to_another_silo()
+    {
+        await silo.Db.Keyspace<string>("default").PutAsync("text", "no number", cancellationToken: Token);
+        var serializer = silo.Get<Serializer>();
+        async Task<T> SendAsync<T>(Func<Task> call)
+            where T : Exception
+        {
+            var thrown = await Assert.ThrowsAsync<T>(call);
+            var received = Assert.IsType<T>(
+                serializer.Deserialize<Exception>(serializer.SerializeToArray<Exception>(thrown))
+            );
+            Assert.Equal(thrown.Message, received.Message);
+            return received;
+        }
+
+        var other = await SendAsync<ValueFormatException>(() =>
+            _numbers.UpdateAsync("text", _ => 1, cancellationToken: Token)
+        );
+        var refused = await SendAsync<GrainDbException>(() =>
+            _numbers.UpdateAsync("brief", _ => 1, TimeSpan.Zero, Token)
+        );
+        await SendAsync<JsonException>(() => _numbers.GetAsync("text", Token).AsTask());
+
+        Assert.Equal("text", other.Key);
+        Assert.Equal(("invalid_request", "'brief' in default"), (refused.Code, $"{Assert.Single(refused.Keys)}"));
     }
 
     [Fact]
