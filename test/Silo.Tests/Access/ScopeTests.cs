@@ -27,6 +27,9 @@ public sealed class ScopeTests(ClosedServer server)
     [InlineData("GET /v1/history/sorted/@k", null, 200)]
     [InlineData("GET /v1/kv/sorted?prefix=@", null, 200)]
     [InlineData("GET /v1/kv/sorted?start=a/&end=@z", null, 200)]
+    [InlineData("GET /v1/count/sorted?prefix=@", null, 200)]
+    [InlineData("POST /v1/delete/sorted?prefix=@none", null, 200)]
+    [InlineData("POST /v1/delete/sorted?start=a/y&end=@z", null, 200)]
     [InlineData("GET /v1/watch/sorted?prefix=@&wait=0s", null, 200)]
     [InlineData("GET TXN/kv/sorted/@none", null, 404)]
     [InlineData("GET TXN/kv/sorted?prefix=@", null, 200)]
@@ -119,6 +122,8 @@ public sealed class ScopeTests(ClosedServer server)
 
     [Theory]
     [InlineData("GET /v1/kv/system.meta", null)]
+    [InlineData("GET /v1/count/system.meta", null)]
+    [InlineData("POST /v1/delete/system.meta?all=true", null)]
     [InlineData("GET /v1/history/system.meta/catalog", null)]
     [InlineData("GET /v1/watch/system.audit?wait=0s", null)]
     [InlineData("POST /v1/transact", "{'reads':[{'keyspace':'system.meta','prefix':'apikey/'}]}")]
