@@ -342,6 +342,17 @@ internal sealed class TransactionParticipant(
             return unfinished.WaitFor<TransactResult>(holder, patience);
         }
 
+        // A range that forgets commits goes by their timestamps, so none may lie before its transaction began.
+        if (transaction.Writes.Count > 0 && !_replica.Clock.TryReceive(request.Transaction.Began))
+        {
+            return TransactResult.Failed(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"the transaction began at {request.Transaction.Began}, too far ahead of this node's clock"
+                )
+            );
+        }
+
         var at = _replica.Clock.Now();
         var state = new NewestState(_replica.Store, proposals.Overlay, at);
         if (_evaluation.Read(request, state, out var result) is { } failure)
