@@ -45,6 +45,9 @@ public interface IKeyspace<T>
     /// <inheritdoc cref="Keyspace{T}.DeleteAsync"/>
     Task DeleteAsync(Key key, CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="Keyspace{T}.DeleteIfExistsAsync"/>
+    Task<bool> DeleteIfExistsAsync(Key key, CancellationToken cancellationToken = default);
+
     /// <inheritdoc cref="Keyspace{T}.TryDeleteAsync"/>
     Task<bool> TryDeleteAsync(Key key, string version, CancellationToken cancellationToken = default);
 

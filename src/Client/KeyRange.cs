@@ -6,18 +6,20 @@ namespace GrainDb.Client;
 public sealed class KeyRange
 {
     private readonly string _query;
+    private readonly Func<Key, bool> _contains;
 
-    private KeyRange(string query) => _query = query;
+    private KeyRange(string query, Func<Key, bool> contains) => (_query, _contains) = (query, contains);
 
     /// <summary>All keys of the keyspace.</summary>
-    public static KeyRange All { get; } = new("");
+    public static KeyRange All { get; } = new("", _ => true);
 
     /// <summary>Whether the scan begins with the last key.</summary>
     public bool IsDescending { get; private init; }
 
     /// <summary>The keys that begin with a prefix.</summary>
     /// <param name="prefix">The prefix; the empty one for all keys.</param>
-    public static KeyRange Prefix(Key prefix) => new($"&prefix64={prefix.ToBase64()}");
+    public static KeyRange Prefix(Key prefix) =>
+        new($"&prefix64={prefix.ToBase64()}", key => key.Bytes.Span.StartsWith(prefix.Bytes.Span));
 
     /// <summary>The keys from a first one, inclusive, to an end, exclusive.</summary>
     /// <param name="start">The first key.</param>
@@ -27,11 +29,19 @@ public sealed class KeyRange
         var query = new StringBuilder().Append("&start64=").Append(start.ToBase64());
         if (end is { } last)
             query.Append("&end64=").Append(last.ToBase64());
-        return new(query.ToString());
+        return new(query.ToString(), key =>
+            !IsBelow(key, start) && (end is not { Bytes.IsEmpty: false } || IsBelow(key, end.Value))
+        );
+
+        static bool IsBelow(Key key, Key bound) => key.Bytes.Span.SequenceCompareTo(bound.Bytes.Span) < 0;
     }
 
     /// <summary>The same keys in the opposite order.</summary>
-    public KeyRange Reversed() => new(_query) { IsDescending = !IsDescending };
+    public KeyRange Reversed() => new(_query, _contains) { IsDescending = !IsDescending };
+
+    /// <summary>Whether a key is one of these. A fake of <see cref="IKeyspace{T}"/> can filter with it.</summary>
+    /// <param name="key">The key.</param>
+    public bool Contains(Key key) => _contains(key);
 
     /// <summary>
     /// Whether the program named all keys. An empty prefix does not count, since it can be a mistake.

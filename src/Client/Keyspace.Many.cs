@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
 
 namespace GrainDb.Client;
 
@@ -39,7 +40,8 @@ public sealed partial class Keyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The number of rows.</returns>
     /// <exception cref="GrainDbException">
-    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain.
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain. Any other
+    /// exception, such as one of the source or of a cancellation, has that number in <c>Data["Stored"]</c>.
     /// </exception>
     public async Task<long> PutManyAsync(
         IAsyncEnumerable<(Key Key, T Value)> rows,
@@ -64,9 +66,10 @@ public sealed partial class Keyspace<T>
 
             return batch.Count == 0 ? stored : stored + await StoreAsync(batch, ttl, cancellationToken);
         }
-        catch (GrainDbException exception)
+        catch (Exception exception)
         {
-            exception.Stored = stored;
+            exception.Data[nameof(GrainDbException.Stored)] = stored;
+            (exception as GrainDbException)?.Stored = stored;
             throw;
         }
     }

@@ -21,6 +21,9 @@ public sealed class LocalKeyRange
     /// </summary>
     internal bool IsAll { get; }
 
+    /// <summary>A scan takes an empty end for none, and a deletion refuses it.</summary>
+    internal bool HasEmptyEnd { get; private init; }
+
     /// <summary>The keys that begin with a prefix.</summary>
     /// <exception cref="ArgumentException">It is longer than a key.</exception>
     public static LocalKeyRange Prefix(string prefix) => new(KeyText.FirstPage(prefix), isAll: false);
@@ -33,7 +36,7 @@ public sealed class LocalKeyRange
     {
         var query = KeyText.FirstPage(start) with { End = null };
         if (string.IsNullOrEmpty(end))
-            return new(query, isAll: false);
+            return new(query, isAll: false) { HasEmptyEnd = end is not null };
         var last = KeyText.FirstPage(end).Start;
         return query.Start.Span.SequenceCompareTo(last.Span) < 0
             ? new(query with { End = last }, isAll: false)
@@ -41,5 +44,6 @@ public sealed class LocalKeyRange
     }
 
     /// <summary>The same keys in the opposite order.</summary>
-    public LocalKeyRange Reversed() => new(Query with { Reverse = !Query.Reverse }, IsAll);
+    public LocalKeyRange Reversed() =>
+        new(Query with { Reverse = !Query.Reverse }, IsAll) { HasEmptyEnd = HasEmptyEnd };
 }

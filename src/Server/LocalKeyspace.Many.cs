@@ -1,10 +1,9 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Api.Keys;
-using GrainDb.Client;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDbException = GrainDb.Interfaces.Errors.GrainDbException;
+using GrainDb.Shared;
 
 namespace GrainDb.Server;
 
@@ -34,7 +33,8 @@ public sealed partial class LocalKeyspace<T>
     /// <b>The whole is not atomic.</b>
     /// </summary>
     /// <exception cref="GrainDbException">
-    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain.
+    /// A batch failed. <see cref="GrainDbException.Stored"/> says how many rows from the first are certain. Any other
+    /// exception, such as one of the source or of a cancellation, has that number in <c>Data["Stored"]</c>.
     /// </exception>
     public async Task<long> PutManyAsync(
         IAsyncEnumerable<(string Key, T Value)> rows,
@@ -58,9 +58,10 @@ public sealed partial class LocalKeyspace<T>
 
             return batch.Count == 0 ? stored : stored + await StoreAsync(batch, cancellationToken);
         }
-        catch (GrainDbException exception)
+        catch (Exception exception)
         {
-            exception.Stored = stored;
+            exception.Data[nameof(GrainDbException.Stored)] = stored;
+            (exception as GrainDbException)?.Stored = stored;
             throw;
         }
     }
@@ -136,8 +137,7 @@ public sealed partial class LocalKeyspace<T>
     public async Task<long> DeleteRangeAsync(LocalKeyRange range, CancellationToken cancellationToken = default)
     {
         var query = KeysOf(range);
-        if (!range.IsAll && RangeDeletion.IsEverything(query))
-            throw Invalid("this would delete all keys of the keyspace; name a prefix or bounds, or LocalKeyRange.All");
+        RangeDeletion.RefuseMistakes(query, range.HasEmptyEnd, all: range.IsAll ? null : "use LocalKeyRange.All");
         KeyAddress.RefuseSystem(Name);
         var deletion = new RangeDeletion(_node.Keys, _node.Transactions);
         long deleted = 0;
@@ -183,12 +183,14 @@ public sealed partial class LocalKeyspace<T>
     }
 
     private async Task<ScanResult> ReadPageAsync(ScanQuery query, CancellationToken cancellationToken) =>
-        NodeAccess.Require(
-            await _node.RunAsync(
-                () => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken),
-                cancellationToken
-            )
-        );
+        await _node.RunAsync(
+            () => _node.Keys.ScanAsync(Name, query, ReadConsistency.Linearizable, _node.Timeout, cancellationToken),
+            cancellationToken
+        )
+            is var page
+        && page.Failure is { } failure
+            ? throw new GrainDbException(GoneCursor.Of(failure, Name, continues: query.ResumeKey is not null))
+            : page;
 
     private async Task<TransactResult> TransactAsync(TransactRequest request, CancellationToken cancellationToken)
     {

@@ -79,6 +79,23 @@ public sealed class CacheOutageTests : IDisposable
     }
 
     [Fact]
+    public async Task A_request_that_had_hardly_any_time_left_begins_no_outage()
+    {
+        _database.State = _ =>
+        {
+            if (_database.Requests > 1)
+                return "refuses";
+            _time.Advance(Limit / 2);
+            return "works";
+        };
+        var cache = new DistributedCache(_client.EventualKeyspace("cache"), "", Limit * 0.6, _time);
+        await Assert.ThrowsAsync<GrainDbException>(() => cache.SetStringAsync("key", "value", Ending));
+        _database.State = _ => "works";
+
+        Assert.Null(await cache.GetAsync("key", Ending));
+    }
+
+    [Fact]
     public async Task A_refusal_is_no_outage()
     {
         _database.State = _ => "forbids";

@@ -59,7 +59,7 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
         var doomed = fixture.Client.Keyspace<long>("doomed");
         await doomed.PutManyAsync([.. Rows("", 3), (new Key(new byte[1]), 0)], null, Ending);
 
-        foreach (var mistake in new[] { KeyRange.Prefix(""), KeyRange.Between("", null) })
+        foreach (var mistake in new[] { KeyRange.Prefix(""), KeyRange.Between("", null), KeyRange.Between("0", "") })
         {
             var refused = await Assert.ThrowsAsync<GrainDbException>(() => doomed.DeleteRangeAsync(mistake, Ending));
             Assert.Equal(("invalid_request", Outcome.NotApplied), (refused.Code, refused.Outcome));
@@ -120,6 +120,26 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
                 response.Headers.Contains("GrainDb-Idempotent-Replay")
             );
         }
+    }
+
+    [Fact]
+    public async Task A_source_that_fails_says_how_many_rows_are_stored()
+    {
+        var rows = Rows("source/", 1500).Select(row => row.Item2 < 1200 ? row : throw new IOException("broken"));
+
+        var failure = await Assert.ThrowsAsync<IOException>(() => _numbers.PutManyAsync(rows, null, Ending));
+
+        Assert.Equal(1000L, failure.Data["Stored"]);
+    }
+
+    [Fact]
+    public void A_range_tells_its_keys_to_a_fake()
+    {
+        Key[] keys = ["a", "a/1", "b", "c"];
+
+        Assert.Equal(["a", "a/1"], keys.Where(KeyRange.Prefix("a").Reversed().Contains));
+        Assert.Equal(["a/1", "b"], keys.Where(KeyRange.Between("a/1", "c").Contains));
+        Assert.Equal(["b", "c"], keys.Where(KeyRange.Between("b", null).Contains));
     }
 
     [LongFact]

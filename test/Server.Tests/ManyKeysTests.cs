@@ -56,7 +56,8 @@ public sealed class ManyKeysTests(UserSilo silo) : IClassFixture<UserSilo>
         var doomed = silo.Db.Keyspace<int>("doomed");
         await doomed.PutAsync("key", 1, cancellationToken: Token);
 
-        await Assert.ThrowsAsync<GrainDbException>(() => doomed.DeleteRangeAsync(LocalKeyRange.Prefix(""), Token));
+        foreach (var mistake in new[] { LocalKeyRange.Prefix(""), LocalKeyRange.Between("a", "") })
+            await Assert.ThrowsAsync<GrainDbException>(() => doomed.DeleteRangeAsync(mistake, Token));
         Assert.Equal(1, await doomed.DeleteRangeAsync(LocalKeyRange.All, Token));
         Assert.Contains(await silo.Db.ListKeyspacesAsync(Token), keyspace => keyspace.Name == "doomed");
         await silo.Db.DeleteKeyspaceAsync("doomed", Token);

@@ -98,10 +98,11 @@ internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore trans
         TransactionRequest.RefuseConsistency(context.Request.Headers);
         var request = Read(context, write: true, DeleteParameters);
         var query = ReadInterval(request, Timestamp.Zero);
-        if (!request.Query.Flag(AllParameter) && RangeDeletion.IsEverything(query))
-            throw BadInput.Request(
-                $"This would delete all keys of the keyspace. Name a prefix or bounds, or send {AllParameter}=true."
-            );
+        RangeDeletion.RefuseMistakes(
+            query,
+            hasEmptyEnd: request.Query.Bytes("end", "end64") is [],
+            all: request.Query.Flag(AllParameter) ? null : $"send {AllParameter}=true (KeyRange.All in C#)"
+        );
         var caller = Caller.Of(context);
         caller?.Require(request.Keyspace, query);
         caller?.Require(request.Keyspace, query.Start.Span, write: true);

@@ -1,3 +1,4 @@
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -20,7 +21,18 @@ internal sealed class RangeDeletion(IKeyValueStore keys, ITransactionStore trans
 
     private static readonly byte[] SmallestKey = [0];
 
-    public static bool IsEverything(ScanQuery interval) => interval.Start.IsEmpty && interval.End is null;
+    /// <summary>Refuses what a variable that was left empty makes of a prefix or an end.</summary>
+    /// <param name="interval">The keys.</param>
+    /// <param name="hasEmptyEnd">Whether the caller gave an end, but an empty one, which a scan takes for none.</param>
+    /// <param name="all">How a caller names all keys; null if this one has done so.</param>
+    /// <exception cref="GrainDbException">The interval can be a mistake.</exception>
+    public static void RefuseMistakes(ScanQuery interval, bool hasEmptyEnd, string? all)
+    {
+        if (hasEmptyEnd)
+            throw BadInput.Request("The end is empty. Leave it out to delete up to the last key of the keyspace.");
+        if (all is not null && interval.Start.IsEmpty && interval.End is null)
+            throw BadInput.Request($"This would delete all keys of the keyspace. Name a prefix or bounds, or {all}.");
+    }
 
     /// <param name="keyspace">A strong keyspace that clients can write.</param>
     /// <param name="interval">Its bounds and its resume key count.</param>
@@ -57,6 +69,7 @@ internal sealed class RangeDeletion(IKeyValueStore keys, ITransactionStore trans
             Writes = [.. doomed.Select(key => new TransactWrite(keyspace, Deletion(key), Increment: null))],
             Idempotency = stamp,
             StampsFirstWrite = true,
+            ReportsExisted = true,
         };
         var result = await transactions.TransactAsync(sign(request), deadline.Left, cancellationToken);
         if (result.Failure is not null)
@@ -68,7 +81,13 @@ internal sealed class RangeDeletion(IKeyValueStore keys, ITransactionStore trans
         return new(CountDeleted(result, page), resume, result.CommitTimestamp, isRepeated);
     }
 
-    private static int CountDeleted(TransactResult result, ScanResult page) => page.Items.Count;
+    /// <summary>
+    /// A leader of an earlier version does not say which keys existed. The scan's number is near that.
+    /// </summary>
+    private static int CountDeleted(TransactResult result, ScanResult page) =>
+        result.Existed.Count > 0 ? result.Existed.Count(existed => existed)
+        : result.Repeated is null ? page.Items.Count
+        : 0;
 
     /// <summary>Null if the interval can have no key.</summary>
     private static ReadOnlyMemory<byte>? FirstKeyOf(ScanQuery interval)

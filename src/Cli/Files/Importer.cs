@@ -1,5 +1,6 @@
 using GrainDb.Cli.Data;
 using GrainDb.Client;
+using GrainDb.Shared;
 
 namespace GrainDb.Cli.Files;
 
@@ -9,21 +10,13 @@ namespace GrainDb.Cli.Files;
 /// </summary>
 internal sealed class Importer(GrainDbClient client, string keyspace, bool isEventual)
 {
-    public const int MaxBatchRows = 1000;
-
-    /// <summary>
-    /// The server's default for <c>MaxValueBytes</c>. So a value that is too large travels alone, and its refusal names
-    /// its line.
-    /// </summary>
-    private const int MaxBatchBytes = 1024 * 1024;
+    public const int MaxBatchRows = RowBatch<Key, Row>.MaxRows;
 
     private const int ParallelEventualWrites = 32;
 
     private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<Key, Row> _batch = [];
-    private long _batchBytes;
-    private int _batchRows;
+    private readonly RowBatch<Key, Row> _batch = new();
 
     public long Imported { get; private set; }
 
@@ -36,11 +29,11 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
     /// <summary>Whether the batch must be flushed before it takes this row.</summary>
-    public bool IsFullFor(Row row) => _batchRows == MaxBatchRows || _batchBytes + BytesOf(row) > MaxBatchBytes;
+    public bool IsFullFor(Row row) => _batch.IsFullFor(BytesOf(row));
 
     public void Add(long line, Row row)
     {
-        if (_batchRows == 0)
+        if (_batch.Count == 0)
             BatchLine = line;
         if (HasExpired(row))
         {
@@ -48,18 +41,15 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
             return;
         }
 
-        _batchRows++;
-        _batchBytes += BytesOf(row);
-        _batch[row.Key] = row;
+        _batch.Add(row.Key, row, BytesOf(row));
     }
 
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        if (_batchRows == 0)
+        if (_batch.Count == 0)
             return;
         await (isEventual ? ReplaceEachAsync(cancellationToken) : TransactAsync(cancellationToken));
-        Imported += _batchRows;
-        (_batchRows, _batchBytes) = (0, 0);
+        Imported += _batch.Count;
         _batch.Clear();
     }
 
@@ -72,14 +62,14 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     private Task<TransactionResult> TransactAsync(CancellationToken cancellationToken)
     {
         var (request, strong) = (new TransactionRequest(), client.Keyspace(keyspace));
-        foreach (var row in _batch.Values)
+        foreach (var row in _batch.Rows.Values)
             request.Put(strong, row.Key, row.Value!.Value, TimeToLive(row));
         return client.TransactAsync(request, cancellationToken);
     }
 
     private Task ReplaceEachAsync(CancellationToken cancellationToken) =>
         Parallel.ForEachAsync(
-            _batch.Values,
+            _batch.Rows.Values,
             new ParallelOptions
             {
                 MaxDegreeOfParallelism = ParallelEventualWrites,

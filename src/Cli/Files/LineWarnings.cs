@@ -1,6 +1,8 @@
 namespace GrainDb.Cli.Files;
 
-/// <summary>Keeps the first warning of each kind and counts the others, so memory does not grow with the file.</summary>
+/// <summary>
+/// Keeps the first warning of each kind and counts the others, so memory does not grow with the file.
+/// </summary>
 internal sealed class LineWarnings
 {
     private readonly Dictionary<string, (long Line, string Text, long Count)> _kinds = [];

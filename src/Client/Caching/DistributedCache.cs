@@ -72,6 +72,7 @@ internal sealed class DistributedCache(
         {
             if (CacheEntry.ToWriteBack(siblings.Values, now) is not null)
                 await WriteAsync(key, found => CacheEntry.ToWriteBack(found, now), began, cancellationToken);
+            _guard.NoteAnswer();
         }
         catch (GrainDbException) when (!mustRenew)
         {
@@ -85,7 +86,11 @@ internal sealed class DistributedCache(
         Key key,
         Func<IReadOnlyList<Blob>, CacheEntry?> change,
         CancellationToken cancellationToken
-    ) => await WriteAsync(key, change, Begin(), cancellationToken);
+    )
+    {
+        await WriteAsync(key, change, Begin(), cancellationToken);
+        _guard.NoteAnswer();
+    }
 
     /// <summary>
     /// Replaces the values of a key by what <paramref name="change"/> makes of them, unless that is null.
@@ -137,34 +142,31 @@ internal sealed class DistributedCache(
     private TimeSpan Left(long began) =>
         TimeSpan.FromMilliseconds(Math.Max(1, (limit - keyspace.Time.GetElapsedTime(began)).TotalMilliseconds));
 
-    private async Task<Siblings<Blob>> GetAsync(Key key, long began, CancellationToken cancellationToken)
-    {
-        var reading = keyspace.Within(Left(began)).GetAsync(key, cancellationToken);
-        await NoteAsync(reading);
-        return await reading;
-    }
+    private Task<Siblings<Blob>> GetAsync(Key key, long began, CancellationToken cancellationToken) =>
+        AskAsync(began, within => within.GetAsync(key, cancellationToken));
 
-    private Task PutAsync(
+    private Task<bool> PutAsync(
         Key key,
         CacheEntry entry,
         string? context,
         long began,
         CancellationToken cancellationToken
-    ) =>
-        NoteAsync(
-            keyspace
-                .Within(Left(began))
-                .PutAsync(key, entry.Encode(), context, entry.TimeToLive(Now), cancellationToken)
-        );
+    ) => AskAsync(began, async within =>
+        {
+            await within.PutAsync(key, entry.Encode(), context, entry.TimeToLive(Now), cancellationToken);
+            return true;
+        });
 
-    private async Task NoteAsync(Task request)
+    /// <summary>Makes a request in the time that its call has left.</summary>
+    private async Task<T> AskAsync<T>(long began, Func<EventualKeyspace<Blob>, Task<T>> request)
     {
+        var left = Left(began);
         try
         {
-            await request;
-            _guard.NoteAnswer();
+            return await request(keyspace.Within(left));
         }
-        catch (GrainDbException exception)
+        // A request that had hardly any time says nothing about the database.
+        catch (GrainDbException exception) when (left >= limit / 4)
         {
             _guard.Note(exception.Failure);
             throw;

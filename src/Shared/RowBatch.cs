@@ -1,4 +1,4 @@
-namespace GrainDb.Client;
+namespace GrainDb.Shared;
 
 /// <summary>The rows that go into one transaction of a bulk write. The last row of a key wins.</summary>
 /// <typeparam name="TKey">Type of the keys.</typeparam>
