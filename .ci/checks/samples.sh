@@ -45,15 +45,17 @@ expect "20 calls with a limit of 5" "5x200 15x429" "$(statuses "$one/?[1-10]" "$
 stop limiter1
 stop limiter2
 
-start_sample worker1 Worker --Lease 00:00:01
-await worker1 'with fence 1'
+start_sample worker1 Worker --Lease 00:00:02
+await worker1 'wrote report'
 kill -STOP "${pids[worker1]}"
-start_sample worker2 Worker --Lease 00:00:01
-await worker2 'with fence 2'
+start_sample worker2 Worker --Lease 00:00:02
+await worker2 'wrote report'
 kill -CONT "${pids[worker1]}"
-await worker1 'refused fence 1'
+await worker1 'lost the lock'
 stop worker2
 written=$(grep -c 'wrote report' worker1.log)
 await worker1 'wrote report' $((written + 1))
 stop worker1
+grep -ho 'wrote report .*' worker?.log | sort -k3,3n | cut -d ' ' -f 6 | sort -nc ||
+    fail "a later report has a lower fence"
 expect "reports that were written twice" "" "$(grep -ho 'wrote report [0-9]*' worker?.log | sort | uniq -d)"

@@ -10,62 +10,56 @@ internal sealed partial class ReportWriter(GrainDbClient db, IConfiguration sett
 {
     private const string LatestReport = "worker/report";
 
+    private readonly Keyspace<Blob> _locks = db.Keyspace("default");
     private readonly Keyspace<Report> _reports = db.Keyspace<Report>("default");
+    private readonly TimeSpan _lease = settings.GetValue<TimeSpan>("Lease");
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+        _locks.LeadAsync(
+            "locks/reports",
+            $"{Environment.MachineName}:{Environment.ProcessId}",
+            _lease,
+            WriteAsync,
+            stoppingToken
+        );
+
+    private async Task WriteAsync(LockHandle held, CancellationToken ending)
     {
-        var lease = settings.GetValue<TimeSpan>("Lease");
-        var reportLock = new FencedLock(db, "reports", lease);
-        using var timer = new PeriodicTimer(lease / 5);
-        do
+        using var timer = new PeriodicTimer(_lease / 5);
+        try
         {
-            try
-            {
-                if (await reportLock.TryAcquireAsync(stoppingToken) is { } fence)
-                    await WriteAsync(reportLock, fence, timer, stoppingToken);
-            }
-            catch (GrainDbException exception)
-            {
-                LogFailed(exception.Message);
-            }
-        } while (await timer.WaitForNextTickAsync(stoppingToken));
+            do await TryWriteAsync(held, ending);
+            while (await timer.WaitForNextTickAsync(ending));
+        }
+        catch (OperationCanceledException) when (held.Lost.IsCancellationRequested)
+        {
+            LogLost(held.Token);
+        }
     }
 
-    private async Task WriteAsync(
-        FencedLock reportLock,
-        long fence,
-        PeriodicTimer timer,
-        CancellationToken stoppingToken
-    )
+    private async Task TryWriteAsync(LockHandle held, CancellationToken ending)
     {
         try
         {
-            // The holder can count in memory, because no other worker writes.
-            var number = (await _reports.GetAsync(LatestReport, stoppingToken))?.Value.Number ?? 0;
-            while (
-                await reportLock.TryCommitAsync(
-                    fence,
-                    new TransactionRequest().Put(_reports, LatestReport, new Report(++number, fence)),
-                    stoppingToken
-                )
-            )
-            {
-                LogWritten(number, fence);
-                await timer.WaitForNextTickAsync(stoppingToken);
-            }
+            var number = ((await _reports.GetAsync(LatestReport, ending))?.Value.Number ?? 0) + 1;
 
-            LogLost(fence);
+            // This worker may pause here and lose the lock without knowing. The check then refuses its write.
+            var request = new TransactionRequest()
+                .CheckHeld(held)
+                .Put(_reports, LatestReport, new Report(number, held.Token));
+            if ((await db.TransactAsync(request, ending)).IsCommitted)
+                LogWritten(number, held.Token);
         }
-        finally
+        catch (GrainDbException exception)
         {
-            await reportLock.ReleaseAsync(fence);
+            LogFailed(exception.Message);
         }
     }
 
     [LoggerMessage(LogLevel.Information, "wrote report {Number} with fence {Fence}")]
     private partial void LogWritten(long number, long fence);
 
-    [LoggerMessage(LogLevel.Warning, "lost the lock: the database refused fence {Fence}")]
+    [LoggerMessage(LogLevel.Warning, "lost the lock with fence {Fence}")]
     private partial void LogLost(long fence);
 
     [LoggerMessage(LogLevel.Warning, "will try again: {Reason}")]

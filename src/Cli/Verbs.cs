@@ -5,6 +5,7 @@ using GrainDb.Cli.Backups;
 using GrainDb.Cli.Cluster;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
+using GrainDb.Cli.Leases;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Cli.Sagas;
@@ -66,7 +67,8 @@ public static class Verbs
             {
                 Output = help,
                 Error = shell.Errors,
-                ProcessTerminationTimeout = timeToStop,
+                ProcessTerminationTimeout =
+                    timeToStop + ((parsed.CommandResult.Command as Verb)?.ExtraTimeToStop ?? TimeSpan.Zero),
             },
             cancellationToken
         );
@@ -102,6 +104,14 @@ public static class Verbs
                 SagaActionVerb.Skip(),
                 SagaActionVerb.MarkUndone(),
             },
+            new Command("lease", "Manage leases, whose keys go when they end.\nExample: graindb lease grant --ttl 10s")
+            {
+                new GrantLeaseVerb(),
+                new RenewLeaseVerb(),
+                new ShowLeaseVerb(),
+                new EndLeaseVerb(),
+            },
+            new LockVerb(),
             new StatusVerb(),
             new RingVerb(),
             new RegionsVerb(),

@@ -3,7 +3,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client.Http;
+using GrainDb.Client.Leasing;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
+using GrainDb.Shared.Leasing;
 using GrainDb.Shared.Values;
 
 namespace GrainDb.Client;
@@ -329,6 +332,13 @@ public sealed class GrainDbClient : IDisposable
     }
 #pragma warning restore RS0026
 
+    /// <summary>Grants a lease, and renews it until you dispose it.</summary>
+    /// <param name="ttl">How long it lives after a renewal: 2 s to 1 h.</param>
+    /// <param name="cancellationToken">Ends the call, and not the lease.</param>
+    /// <exception cref="GrainDbException">It failed. A lease that was granted anyway ends by itself.</exception>
+    public async Task<Lease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
+        new(await LeaseKeeper.GrantAsync(new HttpLeaseCalls(_transport), ttl, cancellationToken));
+
     /// <summary>
     /// Closes the connections. Calls and watches that still wait end with <see cref="ObjectDisposedException"/>; a
     /// write among them may take effect.
@@ -355,7 +365,7 @@ public sealed class GrainDbClient : IDisposable
                 )
             {
                 ClientInstruments.CountRetry(TransactionOperation, keyspace: null, exception.Failure);
-                await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
+                await _transport.PauseAsync(Backoff.After(round), cancellationToken);
             }
         }
     }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using GrainDb.Client.Http;
 using GrainDb.Client.Watching;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
 
 namespace GrainDb.Client;
 
@@ -48,7 +49,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> In(Session session)
     {
         ArgumentNullException.ThrowIfNull(session);
-        return new(_transport, Name, Format, session, ReadLevel.Session);
+        return new(_transport, Name, Format, session, ReadLevel.Session) { LeaseId = LeaseId };
     }
 
     /// <summary>The same keyspace with another level for its reads.</summary>
@@ -56,7 +57,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public Keyspace<T> At(ReadLevel level)
     {
         ArgumentNullException.ThrowIfNull(level);
-        return new(_transport, Name, Format, _session, level);
+        return new(_transport, Name, Format, _session, level) { LeaseId = LeaseId };
     }
 
     /// <summary>Reads a key.</summary>
@@ -187,7 +188,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             }
 
             ClientInstruments.CountRetry("update", Name, lost);
-            await _transport.PauseAsync(RetryRules.Jitter(round), cancellationToken);
+            await _transport.PauseAsync(Backoff.After(round), cancellationToken);
         }
     }
 
@@ -370,7 +371,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) =>
         Call.Write(
                 method,
-                Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl),
+                WithLeaseParameter(Call.WithTimeToLive(key.PathBelow("/v1/kv", Name), ttl), method),
                 body: value?.Bytes,
                 mediaType: value?.MediaType,
                 session: _session

@@ -44,6 +44,8 @@ public sealed class Transaction
     /// <summary>The snapshot that it reads.</summary>
     public string ReadTimestamp { get; }
 
+    private Isolation Isolation { get; init; }
+
     /// <summary>Reads a key.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
     /// <param name="keyspace">Its keyspace.</param>
@@ -89,6 +91,7 @@ public sealed class Transaction
             "put",
             path =>
             {
+                keyspace.RefuseLease("A put of an interactive transaction");
                 var blob = keyspace.Format.Write(key, value);
                 return Ask(HttpMethod.Put, Call.WithTimeToLive(path, ttl), blob.Bytes, blob.MediaType);
             },
@@ -102,6 +105,37 @@ public sealed class Transaction
     /// <param name="cancellationToken">Ends the call.</param>
     public Task DeleteAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
         WriteAsync(keyspace, key, "delete", path => Ask(HttpMethod.Delete, path), cancellationToken);
+
+    /// <summary>
+    /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder
+    /// does.
+    /// </summary>
+    /// <param name="held">The lock.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// <c>version_mismatch</c>: it is not held. Nothing is committed, and <see cref="LockHandle.Lost"/> is cancelled.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// The transaction's options do not name <see cref="Isolation.Serializable"/>.
+    /// </exception>
+    public async Task CheckHeldAsync(LockHandle held, CancellationToken cancellationToken = default)
+    {
+        var read = _calls.Prepare(() =>
+        {
+            ArgumentNullException.ThrowIfNull(held);
+            return Isolation == Isolation.Serializable
+                ? Ask(HttpMethod.Get, PathOf(held.Keyspace, held.Key)).Named("get", held.Keyspace.Name)
+                : throw new InvalidOperationException(
+                    $"{nameof(CheckHeldAsync)} needs Isolation.Serializable in the transaction's options. "
+                        + "Else the commit does not check that the lock is still held."
+                );
+        });
+
+        // It counts as a write, so that nothing commits if the delegate catches its failure.
+        await _calls.WriteAsync(held.Keyspace.Name, held.Key.ToBase64(), async () =>
+            held.Require(held.Keyspace.ReadEntry(held.Key, await _transport.SendAsync(read, cancellationToken)))
+        );
+    }
 
     internal static async Task<Transaction> BeginAsync(
         Transport transport,
@@ -130,7 +164,10 @@ public sealed class Transaction
             transport,
             (await transport.SendAsync(call.Named("begin"), cancellationToken)).Read(WireJson.Default.OpenTransaction),
             options.Session
-        );
+        )
+        {
+            Isolation = options.Isolation,
+        };
     }
 
     /// <summary>Runs the delegate, waits for its calls, and commits.</summary>

@@ -14,6 +14,7 @@ public sealed class TransactionRequest
     private readonly List<Action<Utf8JsonWriter>> _checks = [];
     private readonly List<Action<Utf8JsonWriter>> _reads = [];
     private readonly List<Action<Utf8JsonWriter>> _writes = [];
+    private readonly Dictionary<int, LockHandle> _locksByCheck = [];
     private Session? _firstSession;
     private bool _readsExactly;
 
@@ -47,6 +48,18 @@ public sealed class TransactionRequest
     /// <param name="version">The version.</param>
     public TransactionRequest CheckVersion<T>(Keyspace<T> keyspace, Key key, string version) =>
         Check(keyspace, key, json => json.WriteString("version"u8, version));
+
+    /// <summary>
+    /// Checks that a lock is still held, so that the writes come before everything that a later holder does. If it is
+    /// not, <see cref="LockHandle.Lost"/> is cancelled.
+    /// </summary>
+    /// <param name="held">The lock.</param>
+    public TransactionRequest CheckHeld(LockHandle held)
+    {
+        ArgumentNullException.ThrowIfNull(held);
+        _locksByCheck.Add(_checks.Count, held);
+        return CheckVersion(held.Keyspace, held.Key, held.Version);
+    }
 
     /// <summary>Checks that a key exists, or does not.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -107,6 +120,8 @@ public sealed class TransactionRequest
         {
             json.WriteBase64String("value64"u8, blob.Bytes.Span);
             json.WriteString("contentType"u8, blob.MediaType);
+            if (keyspace.LeaseId is { } lease)
+                json.WriteString("lease"u8, lease);
             json.WriteTimeToLive(ttl);
         });
     }
@@ -128,12 +143,16 @@ public sealed class TransactionRequest
     /// <param name="ttl">
     /// A key that this creates disappears after this time; null for never. Another one keeps its expiry.
     /// </param>
-    public TransactionRequest Increment<T>(Keyspace<T> keyspace, Key key, long by = 1, TimeSpan? ttl = null) =>
-        Write(keyspace, key, "increment", json =>
+    public TransactionRequest Increment<T>(Keyspace<T> keyspace, Key key, long by = 1, TimeSpan? ttl = null)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        keyspace.RefuseLease("An increment");
+        return Write(keyspace, key, "increment", json =>
         {
             json.WriteNumber("by"u8, by);
             json.WriteTimeToLive(ttl);
         });
+    }
 
     internal async Task<TransactionResult> SendAsync(Transport transport, CancellationToken cancellationToken)
     {
@@ -145,12 +164,15 @@ public sealed class TransactionRequest
             _writes.Count > 0
                 ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
                 : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
-        return new(
+        var result = new TransactionResult(
             this,
             (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(
                 WireJson.Default.TransactDocument
             )
         );
+        foreach (var check in result.FailedChecks)
+            _locksByCheck.GetValueOrDefault(check)?.NoteLoss();
+        return result;
     }
 
     private ReadOnlyMemory<byte> ToJson()

@@ -5,6 +5,9 @@ using GrainDb.Api.Keyspaces;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Server.Leasing;
+using GrainDb.Shared;
+using GrainDb.Shared.Leasing;
 using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
@@ -125,7 +128,7 @@ public sealed class LocalDatabase
             catch (GrainDbException exception)
                 when (MayRunAgain(exception.Failure) && Stopwatch.GetElapsedTime(began) < _node.Timeout)
             {
-                await NodeAccess.PauseAsync(round, cancellationToken);
+                await Task.Delay(Backoff.After(round), cancellationToken);
             }
         }
     }
@@ -149,6 +152,14 @@ public sealed class LocalDatabase
         );
     }
 #pragma warning restore RS0026
+
+    /// <summary>
+    /// Grants a lease that lives for <paramref name="ttl"/>, 2 s to 1 h, after each renewal. It is renewed until you
+    /// dispose it, also while the calling grain is busy.
+    /// </summary>
+    /// <exception cref="GrainDbException">It failed. A lease that was granted anyway ends by itself.</exception>
+    public async Task<LocalLease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
+        new(await LeaseKeeper.GrantAsync(new NodeLeaseCalls(_node), ttl, cancellationToken));
 
     /// <summary>
     /// Completes when the node has joined the database. A new database waits for all bootstrap nodes.

@@ -216,7 +216,10 @@ public sealed partial class LocalKeyspace<T>
     private async Task<int> StoreAsync(RowBatch<string, KeyWrite> batch, CancellationToken cancellationToken)
     {
         var count = batch.Count;
-        var writes = batch.Rows.Values.Select(write => new TransactWrite(Name, write, Increment: null));
+        var writes = batch.Rows.Values.Select(write => new TransactWrite(Name, write, Increment: null)
+        {
+            Lease = LeaseId,
+        });
         await TransactAsync(new() { Writes = [.. writes] }, cancellationToken);
         batch.Clear();
         return count;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Shared;
 
 namespace GrainDb.Server;
 
@@ -127,7 +128,7 @@ public sealed partial class LocalKeyspace<T>
                 return new(key, value, version, expiresAt);
             }
 
-            await NodeAccess.PauseAsync(round, cancellationToken);
+            await Task.Delay(Backoff.After(round), cancellationToken);
         }
     }
 
@@ -185,16 +186,16 @@ public sealed partial class LocalKeyspace<T>
 
     private Task<WriteResult> WriteAsync(KeyWrite write, CancellationToken cancellationToken)
     {
-        // The store gives the write an id, by which it repeats it if its leader dies.
-        var options = new WriteOptions(WriteLevel.Quorum, Idempotency: null);
-        return _node.RunAsync(
-            async () =>
-                NodeAccess.About(
-                    await _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken),
-                    Name,
-                    write.Key
-                ),
-            cancellationToken
-        );
+        return _node.RunAsync(async () => NodeAccess.About(await StoreAsync(), Name, write.Key), cancellationToken);
+
+        async ValueTask<WriteResult> StoreAsync()
+        {
+            if (LeaseId is { } id && write.Kind == WriteKind.Put)
+                return await _node.Leases.PutAsync(id, Name, write, null, _node.Timeout, cancellationToken);
+
+            // The store gives the write an id, by which it repeats it if its leader dies.
+            var options = new WriteOptions(WriteLevel.Quorum, Idempotency: null);
+            return await _node.Keys.WriteAsync(Name, write, options, _node.Timeout, cancellationToken);
+        }
     }
 }

@@ -22,6 +22,8 @@ public sealed class LocalTransaction
     private LocalTransaction(NodeAccess node, TransactionId id, CancellationToken cancellation) =>
         (_node, _id, _cancellation) = (node, id, cancellation);
 
+    private IsolationLevel? Isolation { get; init; }
+
     /// <summary>Reads a key. Returns null if it does not exist.</summary>
     public async Task<LocalEntry<T>?> GetAsync<T>(LocalKeyspace<T> keyspace, string key)
     {
@@ -50,11 +52,43 @@ public sealed class LocalTransaction
     /// Stores a value at the commit. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.
     /// </summary>
     public Task PutAsync<T>(LocalKeyspace<T> keyspace, string key, T value, TimeSpan? ttl = null) =>
-        WriteAsync(keyspace, key, () => keyspace.Format.PutAsReleased(key, value, ttl));
+        WriteAsync(keyspace, key, () =>
+        {
+            keyspace.RefuseLease("a put of a transaction");
+            return keyspace.Format.PutAsReleased(key, value, ttl);
+        });
 
     /// <summary>Deletes a key at the commit.</summary>
     public Task DeleteAsync<T>(LocalKeyspace<T> keyspace, string key) =>
         WriteAsync(keyspace, key, () => KeyText.Deletion(key));
+
+    /// <summary>
+    /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder
+    /// does.
+    /// </summary>
+    /// <exception cref="GrainDbException">
+    /// <c>VersionMismatch</c>: it is not held. Nothing is committed, and <see cref="LocalLockHandle.Lost"/> is
+    /// cancelled.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// The transaction was not begun with <see cref="IsolationLevel.Serializable"/>.
+    /// </exception>
+    public async Task CheckHeldAsync(LocalLockHandle held)
+    {
+        var keyspace = _calls.Prepare(() =>
+        {
+            ArgumentNullException.ThrowIfNull(held);
+            return Isolation == IsolationLevel.Serializable
+                ? held.Keyspace
+                : throw new InvalidOperationException(
+                    $"{nameof(CheckHeldAsync)} needs a transaction with IsolationLevel.Serializable; "
+                        + "else the commit does not check that the lock is still held"
+                );
+        });
+
+        // It counts as a write, so that nothing commits if the delegate catches its failure.
+        await _calls.WriteAsync(keyspace, held.Key, async () => held.Require(await FetchAsync(keyspace, held.Key)));
+    }
 
     /// <summary>Begins a transaction, runs the work on the caller's scheduler, and commits.</summary>
     internal static async Task<T> AttemptAsync<T>(
@@ -81,7 +115,7 @@ public sealed class LocalTransaction
         T result;
         try
         {
-            var transaction = new LocalTransaction(node, id, cancellationToken);
+            var transaction = new LocalTransaction(node, id, cancellationToken) { Isolation = isolation };
             result = await transaction._calls.RunAsync(() => work(transaction), cancellationToken);
         }
         catch

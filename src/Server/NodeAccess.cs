@@ -1,11 +1,14 @@
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Shared;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace GrainDb.Server;
 
@@ -19,9 +22,6 @@ internal sealed class NodeAccess(
     TimeSpan timeout
 )
 {
-    private const int FirstPauseMilliseconds = 10;
-    private const int LongestPauseMilliseconds = 1000;
-
     private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
     private volatile Failure? _refusal;
 
@@ -38,21 +38,18 @@ internal sealed class NodeAccess(
 
     public IClusterView Cluster => cluster;
 
+    public ILeaseStore Leases => services.GetRequiredService<ILeaseStore>();
+
+    public IChangeFeed Changes => services.GetRequiredService<IChangeFeed>();
+
+    public bool HasStopped =>
+        services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.IsCancellationRequested;
+
     public TimeSpan Timeout => timeout;
 
     /// <exception cref="GrainDbException">The result is a failure.</exception>
     public static T Require<T>(T result)
         where T : IFailable<T> => result.Failure is { } failure ? throw new GrainDbException(failure) : result;
-
-    /// <summary>
-    /// Waits after a conflict, longer in each round from 0. The time is random, so that the same callers do not meet
-    /// again.
-    /// </summary>
-    public static Task PauseAsync(int round, CancellationToken cancellationToken) =>
-        Task.Delay(
-            Random.Shared.Next(Math.Min(FirstPauseMilliseconds << Math.Min(round, 10), LongestPauseMilliseconds)),
-            cancellationToken
-        );
 
     /// <summary>Adds the key of a call to its result, if that is a failure about the key.</summary>
     public static T About<T>(T result, string keyspace, ReadOnlyMemory<byte> key)

@@ -23,6 +23,11 @@ internal sealed class PutVerb : KeyspaceVerb
         "--ttl",
         "The key disappears after this time, like 15m or 7d. keep: its expiry stays."
     );
+    private readonly Option<string> _lease = OptionTypes.Text(
+        "--lease",
+        "ID",
+        "The key disappears when this lease ends."
+    );
     private readonly Option<string> _ifVersion = OptionTypes.IfVersion();
     private readonly Option<bool> _ifAbsent = OptionTypes.Flag("--if-absent", "Only if the key does not exist.");
     private readonly Option<string> _level = LevelOption.Create();
@@ -42,6 +47,7 @@ internal sealed class PutVerb : KeyspaceVerb
         Add(_file);
         Add(_type);
         Add(_ttl);
+        Add(_lease);
         Add(_ifVersion);
         Add(_ifAbsent);
         Add(_level);
@@ -57,8 +63,11 @@ internal sealed class PutVerb : KeyspaceVerb
         );
         if (ifAbsent && ifVersion is not null)
             throw new VerbException("Give --if-absent or --if-version, not both.");
+        var lease = context.Get(_lease);
+        if (lease is not null && ttl is not null)
+            throw new VerbException("Give --lease or --ttl, not both.");
         var value = await ReadValueAsync(context, cancellationToken);
-        var keyspace = Keyspace(context);
+        var keyspace = lease is null ? Keyspace(context) : Keyspace(context).WithLease(LeaseIds.Check(lease));
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
         string? version = null;
         if (ifAbsent)
@@ -67,7 +76,7 @@ internal sealed class PutVerb : KeyspaceVerb
         else if (ifVersion is not null)
             version = await keyspace.TryUpdateAsync(key, value, ifVersion, ttl, cancellationToken)
                 ?? throw No(context, key, $"does not have the version {ifVersion}");
-        else if (await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
+        else if (lease is null && await context.Connection.IsEventualAsync(keyspace.Name, cancellationToken))
             await context
                 .Connection.Client.EventualKeyspace(keyspace.Name)
                 .AtOrDefault(level)

@@ -14,6 +14,9 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <summary>EPIPE, on Linux and macOS.</summary>
     private const int BrokenPipe = 32;
 
+    /// <summary>How much longer than other verbs it may clean up after Ctrl+C.</summary>
+    public virtual TimeSpan ExtraTimeToStop => TimeSpan.Zero;
+
     /// <summary>
     /// The time limit of a request without <c>--timeout</c>. Long work should outlast a slow failover.
     /// </summary>

@@ -1,4 +1,5 @@
 using GrainDb.Client.Http;
+using GrainDb.Shared;
 using Microsoft.Extensions.Caching.Distributed;
 
 namespace GrainDb.Client.Caching;
@@ -109,7 +110,7 @@ internal sealed class DistributedCache(
         {
             for (var attempts = 1; ; attempts++)
             {
-                var pause = RetryRules.Jitter(attempts);
+                var pause = Backoff.After(attempts);
                 try
                 {
                     var found = await GetAsync(key, began, cancellationToken);

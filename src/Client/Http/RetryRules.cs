@@ -1,11 +1,10 @@
+using GrainDb.Shared;
+
 namespace GrainDb.Client.Http;
 
 /// <summary>Decides whether a request is repeated after a failed attempt, and when.</summary>
 internal static class RetryRules
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
-
     /// <summary>
     /// An endpoint that hangs gets at least this much time, so that a slow answer is not taken for none.
     /// </summary>
@@ -67,13 +66,5 @@ internal static class RetryRules
     public static TimeSpan PauseAfter(Failure failure, int attempts, int endpoints) =>
         failure.IsOfEndpoint && attempts % endpoints != 0
             ? TimeSpan.Zero
-            : failure.RetryAfter + Jitter((attempts - 1) / endpoints);
-
-    /// <summary>A random time, longer with each round.</summary>
-    /// <param name="round">From 0.</param>
-    public static TimeSpan Jitter(int round)
-    {
-        var longest = Math.Min(LongestPause.Ticks, FirstPause.Ticks << Math.Min(round, 10));
-        return TimeSpan.FromTicks(Random.Shared.NextInt64(longest / 4, longest));
-    }
+            : failure.RetryAfter + Backoff.After((attempts - 1) / endpoints);
 }

@@ -17,6 +17,13 @@ if (args is ["client-figures", var endpoint])
     return 0;
 }
 
+// dotnet run -c Release --project test/Tools/Benchmarks -- lock-figures http://localhost:8080
+if (args is ["lock-figures", var endpoints])
+{
+    await LockFigures.RunAsync(endpoints, turns: 500, Console.Out);
+    return 0;
+}
+
 // dotnet run -c Release --project test/Tools/Benchmarks -- grain-figures
 if (args is ["grain-figures"])
 {

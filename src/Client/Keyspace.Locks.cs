@@ -1,0 +1,134 @@
+using GrainDb.Client.Http;
+using GrainDb.Client.Leasing;
+using GrainDb.Client.Wire;
+using GrainDb.Shared.Leasing;
+
+namespace GrainDb.Client;
+
+public sealed partial class Keyspace<T>
+{
+    /// <summary>The lease of all its puts; null for none.</summary>
+    internal string? LeaseId { get; private init; }
+
+    /// <summary>
+    /// The same keyspace, whose puts store keys that belong to a lease, also in a <see cref="TransactionRequest"/>.
+    /// They take no <c>ttl</c>, and fail with <c>lease_ended</c> after the lease. A later write without the lease takes
+    /// a key out of it. Increments, and puts of an interactive transaction, refuse this view.
+    /// </summary>
+    /// <param name="lease">The lease.</param>
+    public Keyspace<T> With(Lease lease)
+    {
+        ArgumentNullException.ThrowIfNull(lease);
+        return WithLease(lease.Id);
+    }
+
+    /// <summary>
+    /// Takes a lock, and waits while another holder has it. Waiters have no order. A lock is not reentrant: its holder
+    /// would wait for itself.
+    /// </summary>
+    /// <param name="key">The key of the lock. It exists while the lock is held; let nothing else write it.</param>
+    /// <param name="value">Tells others who holds the lock.</param>
+    /// <param name="ttl">How long the lock outlives a holder that dies: 2 s to 1 h, by default 10 s.</param>
+    /// <param name="cancellationToken">Ends the wait, and leaves no lock behind.</param>
+    public async Task<LockHandle> LockAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => HandleOf(key, await Contend(key, value, ttl).LockAsync(cancellationToken));
+
+    /// <summary>Like <see cref="LockAsync"/>, but does not wait.</summary>
+    /// <param name="key">The key of the lock.</param>
+    /// <param name="value">Tells others who holds the lock.</param>
+    /// <param name="ttl">How long the lock outlives a holder that dies: 2 s to 1 h, by default 10 s.</param>
+    /// <param name="cancellationToken">Ends the call, and leaves no lock behind.</param>
+    /// <returns>Null if the lock is taken.</returns>
+    public async Task<LockHandle?> TryLockAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => await Contend(key, value, ttl).TryLockAsync(cancellationToken) is { } held ? HandleOf(key, held) : null;
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their third parameters tell them apart.
+    /// <summary>
+    /// Runs the work while this program holds a lock, whose ttl is 10 s. After a loss it waits until the work has
+    /// returned, and then competes again, also through outages of the database. If the work ends or throws by itself,
+    /// so does this, and releases the lock.
+    /// </summary>
+    /// <param name="key">The key of the lock.</param>
+    /// <param name="value">Tells others who leads.</param>
+    /// <param name="work">Gets the lock, and a token that is cancelled when it must stop.</param>
+    /// <param name="cancellationToken">Stops the work, releases the lock, and cancels the call.</param>
+    public Task LeadAsync(
+        Key key,
+        T value,
+        Func<LockHandle, CancellationToken, Task> work,
+        CancellationToken cancellationToken = default
+    ) => LeadAsync(key, value, ttl: null, work, cancellationToken);
+
+    /// <summary>The same with another ttl.</summary>
+    /// <param name="key">The key of the lock.</param>
+    /// <param name="value">Tells others who leads.</param>
+    /// <param name="ttl">How long the lock outlives a leader that dies: 2 s to 1 h; null for 10 s.</param>
+    /// <param name="work">Gets the lock, and a token that is cancelled when it must stop.</param>
+    /// <param name="cancellationToken">Stops the work, releases the lock, and cancels the call.</param>
+    public Task LeadAsync(
+        Key key,
+        T value,
+        TimeSpan? ttl,
+        Func<LockHandle, CancellationToken, Task> work,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return Contend(key, value, ttl)
+            .LeadAsync((held, ending) => work(HandleOf(key, held), ending), cancellationToken);
+    }
+#pragma warning restore RS0026
+
+    /// <summary>
+    /// Returns the present holder of a lock, and then each change; null for none. The enumeration lasts until you end
+    /// it.
+    /// </summary>
+    /// <param name="key">The key of the lock.</param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <exception cref="ValueFormatException">A holder's value is no <typeparamref name="T"/>.</exception>
+    public IAsyncEnumerable<Entry<T>?> WatchLeaderAsync(Key key, CancellationToken cancellationToken = default) =>
+        new HttpKeyFollower(_transport, Name, key).FollowAsync(cancellationToken).Select(ReadLeader);
+
+    internal Keyspace<T> WithLease(string id) => new(_transport, Name, Format, _session, _level) { LeaseId = id };
+
+    /// <summary>For a write that cannot name a lease. Its key would outlive the lease without a word.</summary>
+    internal void RefuseLease(string write)
+    {
+        if (LeaseId is not null)
+            throw new InvalidOperationException(
+                $"{write} cannot belong to a lease. Use {nameof(PutAsync)} or {nameof(TransactionRequest)}."
+                    + $"{nameof(TransactionRequest.Put)}, or the keyspace without {nameof(With)}."
+            );
+    }
+
+    private string WithLeaseParameter(string path, HttpMethod method) =>
+        LeaseId is null || method != HttpMethod.Put
+            ? path
+            : Call.WithQuery(path, $"lease={Uri.EscapeDataString(LeaseId)}");
+
+    private LockContender Contend(Key key, T value, TimeSpan? ttl) =>
+        new(
+            new HttpLeaseCalls(_transport),
+            ttl,
+            async (lease, cancellationToken) =>
+                await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken) is { } version
+                    ? LockHandle.TokenOf(version)
+                    : null,
+            new HttpKeyFollower(_transport, Name, key).WaitUntilAbsentAsync
+        );
+
+    private LockHandle HandleOf(Key key, HeldLock held) => new(new(_transport, Name, new BlobFormat()), key, held);
+
+    private Entry<T>? ReadLeader(Entry<Blob>? stored) =>
+        stored is null
+            ? null
+            : new(stored.Key, Format.Read(stored.Key, stored.Value), stored.Version, stored.ExpiresAt);
+}

@@ -1,0 +1,56 @@
+using System.Globalization;
+using GrainDb.Client.Http;
+using GrainDb.Shared.Leasing;
+
+namespace GrainDb.Client;
+
+/// <summary>
+/// A lock that this program has taken. <b>Dispose it</b> to release it. A paused program can believe that it still
+/// holds the lock. So write with <see cref="TransactionRequest.CheckHeld"/>, or to a receiver that refuses lower
+/// tokens.
+/// </summary>
+public sealed class LockHandle : IAsyncDisposable
+{
+    private readonly HeldLock _held;
+
+    internal LockHandle(Keyspace<Blob> keyspace, Key key, HeldLock held) =>
+        (Keyspace, Key, _held) = (keyspace, key, held);
+
+    /// <summary>The key of the lock.</summary>
+    public Key Key { get; }
+
+    /// <summary>The fencing token: the key's version as a number. Every later holder has a higher one.</summary>
+    public long Token => _held.Token;
+
+    /// <summary>
+    /// Cancelled as <see cref="Lease.Lost"/> is, and when a transaction finds that the lock is no longer held.
+    /// </summary>
+    public CancellationToken Lost => _held.Lease.Lost;
+
+    internal Keyspace<Blob> Keyspace { get; }
+
+    internal string Version => Token.ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>
+    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the lock
+    /// is free after its ttl.
+    /// </summary>
+    public ValueTask DisposeAsync() => _held.Lease.DisposeAsync();
+
+    internal static long TokenOf(string version) =>
+        long.Parse(version, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    internal void NoteLoss() => _held.Lease.Lose();
+
+    /// <summary>Throws unless the key, as a read found it, is this lock.</summary>
+    internal void Require(Entry<Blob>? found)
+    {
+        if (found?.Version == Version)
+            return;
+        NoteLoss();
+        var detail = $"The lock is no longer held with the token {Token}.";
+        throw new GrainDbException(
+            new Failure(Failure.VersionMismatch, Outcome.NotApplied, detail) { Keys = [new(Keyspace.Name, Key)] }
+        );
+    }
+}

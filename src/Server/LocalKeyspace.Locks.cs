@@ -1,0 +1,110 @@
+using GrainDb.Server.Leasing;
+using GrainDb.Shared.Leasing;
+
+namespace GrainDb.Server;
+
+public sealed partial class LocalKeyspace<T>
+{
+    /// <summary>The lease of all its puts; null for none.</summary>
+    internal string? LeaseId { get; private init; }
+
+    /// <summary>
+    /// The same keyspace, whose puts store keys that belong to a lease. They take no <c>ttl</c>, and fail with
+    /// <c>LeaseEnded</c> after the lease. A later write without the lease takes a key out of it. The puts of a
+    /// transaction refuse this view.
+    /// </summary>
+    public LocalKeyspace<T> With(LocalLease lease)
+    {
+        ArgumentNullException.ThrowIfNull(lease);
+        return WithLease(lease.Id);
+    }
+
+    /// <summary>
+    /// Takes a lock, and waits while another holder has it. Waiters have no order. A lock is not reentrant: its holder
+    /// would wait for itself.
+    /// </summary>
+    /// <param name="key">The key of the lock. It exists while the lock is held; let nothing else write it.</param>
+    /// <param name="value">Tells others who holds the lock.</param>
+    /// <param name="ttl">How long the lock outlives a holder that dies: 2 s to 1 h, by default 10 s.</param>
+    /// <param name="cancellationToken">Ends the wait, and leaves no lock behind.</param>
+    public async Task<LocalLockHandle> LockAsync(
+        string key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => HandleOf(key, await Contend(key, value, ttl).LockAsync(cancellationToken));
+
+    /// <summary>Like <see cref="LockAsync"/>, but returns null if the lock is taken.</summary>
+    public async Task<LocalLockHandle?> TryLockAsync(
+        string key,
+        T value,
+        TimeSpan? ttl = null,
+        CancellationToken cancellationToken = default
+    ) => await Contend(key, value, ttl).TryLockAsync(cancellationToken) is { } held ? HandleOf(key, held) : null;
+
+#pragma warning disable RS0026 // Overloads with optional parameters: their third parameters tell them apart.
+    /// <summary>
+    /// Runs the work while this silo holds a lock, whose ttl is 10 s. After a loss it waits until the work has
+    /// returned, and then competes again, also through outages of the database. If the work ends or throws by itself,
+    /// so does this, and releases the lock. Called from a grain, the work runs in that grain.
+    /// </summary>
+    /// <param name="key">The key of the lock.</param>
+    /// <param name="value">Tells others who leads.</param>
+    /// <param name="work">Gets the lock, and a token that is cancelled when it must stop.</param>
+    /// <param name="cancellationToken">Stops the work, releases the lock, and cancels the call.</param>
+    public Task LeadAsync(
+        string key,
+        T value,
+        Func<LocalLockHandle, CancellationToken, Task> work,
+        CancellationToken cancellationToken = default
+    ) => LeadAsync(key, value, ttl: null, work, cancellationToken);
+
+    /// <summary>The same with another <paramref name="ttl"/>: 2 s to 1 h; null for 10 s.</summary>
+    public Task LeadAsync(
+        string key,
+        T value,
+        TimeSpan? ttl,
+        Func<LocalLockHandle, CancellationToken, Task> work,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return Contend(key, value, ttl)
+            .LeadAsync((held, ending) => work(HandleOf(key, held), ending), cancellationToken);
+    }
+#pragma warning restore RS0026
+
+    /// <summary>
+    /// Returns the present holder of a lock, and then each change; null for none. The enumeration lasts until you end
+    /// it.
+    /// </summary>
+    public IAsyncEnumerable<LocalEntry<T>?> WatchLeaderAsync(
+        string key,
+        CancellationToken cancellationToken = default
+    ) => Follow(key).FollowAsync(cancellationToken).Select(found => found is null ? null : Format.Read(key, found));
+
+    /// <summary>For a write that cannot name a lease. Its key would outlive the lease without a word.</summary>
+    internal void RefuseLease(string write)
+    {
+        if (LeaseId is not null)
+            throw new InvalidOperationException(
+                $"{write} cannot belong to a lease; use {nameof(PutAsync)} of the keyspace, or the keyspace without "
+                    + nameof(With)
+            );
+    }
+
+    private LocalKeyspace<T> WithLease(string id) => new(_node, Name, Format) { LeaseId = id };
+
+    private NodeKeyFollower Follow(string key) => new(_node, Name, KeyText.Encode(key));
+
+    private LockContender Contend(string key, T value, TimeSpan? ttl) =>
+        new(
+            new NodeLeaseCalls(_node),
+            ttl,
+            async (lease, cancellationToken) =>
+                (long?)(await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken))?.Value,
+            Follow(key).WaitUntilAbsentAsync
+        );
+
+    private LocalLockHandle HandleOf(string key, HeldLock held) => new(Name, key, held);
+}

@@ -1,0 +1,74 @@
+using GrainDb.Client;
+
+namespace GrainDb.Cli.Tests;
+
+public sealed class LeaseVerbTests(ClusterFixture fixture) : IDisposable
+{
+    private const string NeedsShell = "runs sh";
+
+    private readonly User _user = fixture.User;
+    private readonly Keyspace<Blob> _keys = fixture.Client.Keyspace("default");
+    private readonly TemporaryDirectory _folder = new();
+
+    public static bool IsWindows => OperatingSystem.IsWindows();
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task A_lease_is_granted_renewed_shown_and_ended_with_its_keys()
+    {
+        var id = Assert.Single((await _user.SucceedsAsync("lease", "grant", "--ttl", "1h")).Lines);
+        await _user.SucceedsAsync("put", "leased/a", "1", "--lease", id);
+        await _user.SucceedsAsync("put", "--key64", "_w", "1", "--lease", id, "--if-absent");
+        await _user.SucceedsAsync("lease", "renew", id);
+        var shown = await _user.SucceedsAsync("lease", "show", id);
+        Assert.Contains("leased/a", shown.Text, StringComparison.Ordinal);
+        Assert.Contains("_w", shown.Text, StringComparison.Ordinal);
+        Assert.Equal([id], (await _user.SucceedsAsync("lease", "show", id, "--json")).Members("id"));
+
+        await _user.SucceedsAsync("lease", "end", id);
+
+        Assert.Null(await _keys.GetAsync("leased/a", Ending));
+        await _user.SucceedsAsync("lease", "end", id);
+        await _user.FailsAsync(1, "has ended", "lease", "renew", id);
+        await _user.FailsAsync(1, "has ended", "lease", "show", id);
+        await _user.FailsAsync(3, "lease_ended", "put", "leased/a", "1", "--lease", id);
+    }
+
+    [Fact]
+    public async Task Wrong_input_is_refused_and_stores_nothing()
+    {
+        var id = Assert.Single((await _user.SucceedsAsync("lease", "grant", "--ttl", "1h")).Lines);
+
+        await _user.FailsAsync(2, "--ttl", "lease", "grant");
+        await _user.FailsAsync(3, "2s to 1h", "lease", "grant", "--ttl", "1s");
+        await _user.FailsAsync(2, "no id of a lease", "lease", "end", "");
+        await _user.FailsAsync(2, "no id of a lease", "put", "unleased", "1", "--lease", "");
+        await _user.FailsAsync(2, "not both", "put", "unleased", "1", "--lease", id, "--ttl", "1h");
+        await _user.FailsAsync(3, "strong keyspaces", "put", "unleased", "1", "--lease", id, "-k", "carts");
+        await _user.FailsAsync(2, "lock", "lock", "unleased");
+        await _user.FailsAsync(2, "no-such-program", "lock", "unleased", "--", "no-such-program");
+
+        Assert.Null(await _keys.GetAsync("unleased", Ending));
+    }
+
+    [Fact(Skip = NeedsShell, SkipWhen = nameof(IsWindows))]
+    public async Task A_command_gets_the_fence_and_gives_the_exit_code_unless_the_lock_is_taken()
+    {
+        var file = Path.Combine(_folder.Path, "fence");
+        string[] command = ["--ttl", "1h", "--", "sh", "-c", """printf %016x "$GRAINDB_FENCE" >"$0"; exit 7""", file];
+        var held = await _keys.LockAsync("lock/run", "test", TimeSpan.FromHours(1), Ending);
+
+        await _user.FailsAsync(1, "is locked", ["lock", "lock/run", "--no-wait", .. command]);
+        Assert.False(File.Exists(file));
+        var waiting = _user.RunAsync(["lock", "lock/run", .. command]);
+        await held.DisposeAsync();
+
+        Assert.Equal(7, (await waiting.WaitAsync(Hanging.Limit, Ending)).ExitCode);
+        var versions = await _keys.HistoryAsync("lock/run", Ending).ToListAsync(Ending);
+        Assert.True(versions[0].IsDeleted);
+        Assert.Equal(versions[1].Version, await File.ReadAllTextAsync(file, Ending));
+    }
+}

@@ -1,0 +1,153 @@
+using System.Threading.Channels;
+using GrainDb.Shared.Leasing;
+using Microsoft.Extensions.Time.Testing;
+
+namespace GrainDb.Client.Tests;
+
+/// <summary>When a lease is renewed and given up, with scripted answers and a clock that the test moves.</summary>
+public sealed class LeaseKeeperTests
+{
+    private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    private readonly Script _script = new();
+
+    private static CancellationToken Ending => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_lease_is_lost_nine_tenths_of_its_ttl_after_the_last_acknowledged_renewal_was_sent()
+    {
+        await using var lease = await GrantAsync();
+        var lost = lease.Lost;
+        Assert.Equal(TimeSpan.FromSeconds(10), await _script.Clock.PassPauseAsync());
+        var renewal = await _script.NextRenewalAsync();
+        _script.Clock.Advance(TimeSpan.FromSeconds(4));
+        renewal.SetResult(Renewal.Renewed);
+        Assert.Equal(TimeSpan.FromSeconds(6), await _script.Clock.PassPauseAsync());
+
+        _script.Clock.Advance(TimeSpan.FromSeconds(17) - Moment);
+        Assert.False(lost.IsCancellationRequested);
+        _script.Clock.Advance(Moment);
+        Assert.True(lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task A_lease_that_has_ended_is_lost_at_once()
+    {
+        await using var lease = await GrantAsync();
+        await _script.Clock.PassPauseAsync();
+
+        (await _script.NextRenewalAsync()).SetResult(Renewal.Ended);
+
+        await Cancellation.OfAsync(lease.Lost);
+    }
+
+    [Fact]
+    public async Task Renewals_go_on_after_an_outage_that_lost_the_lease()
+    {
+        await using var lease = await GrantAsync();
+        await _script.Clock.PassPauseAsync();
+        var unanswered = await _script.NextRenewalAsync();
+        _script.Clock.Advance(Ttl);
+        unanswered.SetResult(Renewal.Failed);
+
+        Assert.InRange(await _script.Clock.PassPauseAsync(), TimeSpan.Zero, TimeSpan.FromMilliseconds(10));
+        (await _script.NextRenewalAsync()).SetResult(Renewal.Renewed);
+
+        Assert.Equal(Ttl / 3, await _script.Clock.PassPauseAsync());
+        Assert.True(lease.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task A_slow_grant_is_renewed_before_its_holder_gets_it()
+    {
+        _script.GrantTakes = Ttl;
+
+        var granting = LeaseKeeper.GrantAsync(_script, Ttl, Ending);
+        (await _script.NextRenewalAsync()).SetResult(Renewal.Renewed);
+
+        await using var lease = await granting;
+        Assert.False(lease.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task Disposing_ends_the_lease_once_and_does_not_throw_if_that_fails()
+    {
+        var lease = await GrantAsync();
+
+        await lease.DisposeAsync();
+        await lease.DisposeAsync();
+
+        Assert.Equal(1, _script.Ends);
+        Assert.True(lease.Lost.IsCancellationRequested);
+    }
+
+    private async Task<LeaseKeeper> GrantAsync()
+    {
+        var lease = await LeaseKeeper.GrantAsync(_script, Ttl, Ending);
+        Assert.Equal(Ttl * 0.9, await _script.Clock.NextTimerAsync());
+        return lease;
+    }
+
+    /// <summary>Tells when a timer is set, so that the test moves the time only then.</summary>
+    private sealed class Clock : FakeTimeProvider
+    {
+        private readonly Channel<TimeSpan> _timers = Channel.CreateUnbounded<TimeSpan>();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = base.CreateTimer(callback, state, dueTime, period);
+            _timers.Writer.TryWrite(dueTime);
+            return timer;
+        }
+
+        public Task<TimeSpan> NextTimerAsync() =>
+            _timers.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
+
+        public async Task<TimeSpan> PassPauseAsync()
+        {
+            var pause = await NextTimerAsync();
+            Advance(pause);
+            return pause;
+        }
+    }
+
+    private sealed class Script : ILeaseCalls
+    {
+        private readonly Channel<TaskCompletionSource<Renewal>> _renewals = Channel.CreateUnbounded<
+            TaskCompletionSource<Renewal>
+        >();
+
+        public Clock Clock { get; } = new();
+
+        public TimeProvider Time => Clock;
+
+        public TimeSpan GrantTakes { get; set; }
+
+        public int Ends { get; private set; }
+
+        public Task<TaskCompletionSource<Renewal>> NextRenewalAsync() =>
+            _renewals.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
+
+        public Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken)
+        {
+            Clock.Advance(GrantTakes);
+            return Task.FromResult("lease");
+        }
+
+        public Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken)
+        {
+            var answer = new TaskCompletionSource<Renewal>(TaskCreationOptions.RunContinuationsAsynchronously);
+            _renewals.Writer.TryWrite(answer);
+            return answer.Task.WaitAsync(cancellationToken);
+        }
+
+        public Task EndAsync(string id, CancellationToken cancellationToken)
+        {
+            Ends++;
+            throw new IOException("The database is down.");
+        }
+
+        public FailureKind Classify(Exception exception) => FailureKind.Final;
+    }
+}
