@@ -258,6 +258,13 @@ internal sealed class TransactionParticipant(
                     ? TransactionDecisions.Forgotten(work.Transaction)
                     : forgotten
             );
+        // The stamp of a forgotten commit would pass for that of another transaction.
+        if (
+            work.Idempotency is not null
+            && State.Commits.MayHaveForgotten(work.Transaction)
+            && _conflicts.FindOwn(work) is { } stamped
+        )
+            return new RangeCommitResult { CommitTimestamp = stamped };
         if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, patience) is { } stamp)
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)

@@ -261,22 +261,6 @@ public sealed class AnchorTests
     }
 
     [Fact]
-    public void A_commit_lies_above_the_beginning_of_its_transaction_so_that_forgetting_it_is_noticed()
-    {
-        var request = new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] };
-        var ahead = _rig.NewId(age: TimeSpan.FromMilliseconds(-100));
-        var memory = new OutcomeMemory(maxCount: 0);
-
-        memory.Add(new(ahead, _rig.Transact(request, ahead).CommitTimestamp, Timestamp.Max));
-
-        Assert.True(memory.MayHaveForgotten(ahead));
-        Assert.Equal(
-            (ErrorCode.Unavailable, Outcome.NotApplied),
-            Of(_rig.Transact(request, _rig.NewId(age: TimeSpan.FromSeconds(-10))).Failure)
-        );
-    }
-
-    [Fact]
     public void A_range_whose_commits_are_not_confirmed_is_not_closed_in_time()
     {
         Committed();

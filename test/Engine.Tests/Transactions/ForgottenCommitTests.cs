@@ -26,6 +26,30 @@ public sealed class ForgottenCommitTests
     }
 
     [Fact]
+    public void Nor_is_a_whole_request_of_a_node_whose_clock_runs_ahead_made_twice()
+    {
+        var request = new TransactRequest { Writes = [new TransactWrite("", RangeRig.Put("a", "1"), null)] };
+        var ahead = _rig.NewId(age: TimeSpan.FromMilliseconds(-100));
+        Assert.True(_rig.Transact(request, ahead).Committed);
+        Commit(age: TimeSpan.Zero);
+        Commit(age: TimeSpan.Zero);
+
+        Assert.Equal(Outcome.Unknown, _rig.Transact(request, ahead).Failure?.Outcome);
+    }
+
+    [Fact]
+    public void A_second_attempt_does_not_take_its_own_idempotency_key_for_that_of_another_transaction()
+    {
+        var id = _rig.NewId();
+        var work = _rig.Work(id, id.Began, RangeRig.Put("a", "1")) with { Idempotency = new("key", 1, default) };
+        var commit = _rig.Commit(work).CommitTimestamp;
+        Commit(age: TimeSpan.Zero);
+        Commit(age: TimeSpan.Zero);
+
+        Assert.Equal(new RangeCommitResult { CommitTimestamp = commit }, _rig.Commit(work));
+    }
+
+    [Fact]
     public void The_deliberate_error_of_trusting_that_abort_calls_a_commit_aborted()
     {
         using var made = DeliberateErrors.Make(typeof(TransactionFaults), nameof(TransactionFaults.TrustLateAbort));
