@@ -180,7 +180,11 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
         return result switch
         {
             { Failure: { } failure } => TransactResult.Failed(WithoutRows(failure, leases)),
-            { Committed: true } => result with { Increments = [.. result.Increments.Take(request.Writes.Count)] },
+            { Committed: true } => result with
+            {
+                Increments = [.. result.Increments.Take(request.Writes.Count)],
+                Existed = [.. result.Existed.Take(request.Writes.Count)],
+            },
             _ when refusal is not null => TransactResult.Failed(refusal),
             _ => result.FailedChecks.Any(index => index >= request.Checks.Count) ? null : result,
         };

@@ -191,6 +191,30 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
     }
 
     [Fact]
+    public async Task The_result_of_a_transaction_tells_nothing_of_the_rows_of_its_lease()
+    {
+        await One.ExpectAsync(201, "PUT /v1/kv/work/old", "1");
+        var put = new KeyWrite("new"u8.ToArray(), WriteKind.Put, default, "", default, TimeToLive: null);
+        var delete = put with { Key = "old"u8.ToArray(), Kind = WriteKind.Delete };
+        var request = new TransactRequest
+        {
+            Writes =
+            [
+                new("work", put, Increment: null) { Lease = await One.GrantAsync() },
+                new("work", delete, Increment: null),
+            ],
+            ReportsExisted = true,
+        };
+
+        var result = await _cluster
+            .Transactions(0)
+            .TransactAsync(request, GrainDbCluster.Timeout, TestContext.Current.CancellationToken);
+
+        Assert.Equal([false, true], result.Existed);
+        Assert.Equal([null, null], result.Increments);
+    }
+
+    [Fact]
     public async Task A_full_lease_refuses_another_key_until_one_has_left_it()
     {
         const int AtOnce = 12;
