@@ -1,3 +1,6 @@
+using System.Text;
+using GrainDb.Cli.Files;
+
 namespace GrainDb.Cli.Tests;
 
 /// <summary>Import reads a file right, or names the line. Each case runs with every delimiter and line end.</summary>
@@ -17,6 +20,9 @@ public sealed class CsvGuessTests(ClusterFixture fixture)
     [InlineData("id,a,b,c\n1,x,y,z\n2,x\n3,x,y,z\n4,x\ny,y,z\n", Own, "line 3 has only 2 of 4 cells")]
     [InlineData("id,a,b\n1,x\ny,z\n", Own, "line 2 has only 2 of 3 cells")]
     [InlineData("key,value,contentType\na,1,a/b\nb,2\nc,3,a/b\n", "", "line 3 has only 2 of 3 cells")]
+    [InlineData("key,value,expiresAt\na,1,2030-01-31T12:00:00Z\nb,x\nc,y\n", "", "line 3 has only 2 of 3 cells")]
+    [InlineData("key,value,contentType,note\na,1,a/b,\nb,2,a/b\nc,3\n", "", "line 3 has only 3 of 4 cells")]
+    [InlineData("id,a,n\n1,x,5\n2,y\n3,z\n", Own + " --column-type n=number", "line 3 has only 2 of 3 cells")]
     [InlineData("id,name,note\n1,Lee,Bob,\n2,Ada,\n", Own, "line 2 has 4 cells, and other rows have 3.")]
     [InlineData(",kind,name\n1,id,Ada\n2,passport,Bob\n", Own, "line 1 has several cells", "--header-line 2")]
     [InlineData("\"Prices\nid,price\n1,2\n", Own, "line 1 leaves a quote open")]
@@ -105,6 +111,26 @@ public sealed class CsvGuessTests(ClusterFixture fixture)
             Assert.Single((await user.SucceedsAsync(Import("--strict"))).Lines);
     }
 
+    [Fact]
+    public Task An_export_passes_strict_although_its_last_key_is_total() =>
+        Offline
+            .Piping("key,value,contentType,expiresAt,key64,value64\na,1,a/b,,,\ntotal,1,a/b,,,\n")
+            .SucceedsAsync(Import("--strict"));
+
+    [Fact]
+    public void The_search_for_the_header_does_not_copy_the_rows_for_each_line()
+    {
+        var rows = Enumerable.Range(0, 1000).Select(i => $"k{i},\"{new string('x', 2000)}\"\n");
+        using var file = new MemoryStream(Encoding.UTF8.GetBytes($"key,value\n{string.Concat(rows)}"));
+        using var text = new SourceText(file, encoding: null);
+        var layout = new RowLayout(default, null, null, new ExpiryParser(null, null));
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.NotNull(new CsvHeaderSearch(text, layout, new CsvOptions(), new LineWarnings()).Find());
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20 * file.Length);
+    }
+
     [Theory]
     [InlineData("x;\"a,id,b\";id\n1;2;3\n", "")]
     [InlineData("\"a\nb,id,c\";id\n1;3\n", "")]
@@ -135,7 +161,7 @@ public sealed class CsvGuessTests(ClusterFixture fixture)
     [Fact]
     public async Task Strict_stores_no_batch_before_a_warning_in_the_last_line()
     {
-        var rows = Enumerable.Range(0, Files.Importer.MaxBatchRows * 2).Select(i => $"strict/{i},x,y\n");
+        var rows = Enumerable.Range(0, Importer.MaxBatchRows * 2).Select(i => $"strict/{i},x,y\n");
 
         await fixture
             .User.Piping($"id,a,b\n{string.Concat(rows)}strict/last,x\n")

@@ -170,8 +170,8 @@ internal sealed class CsvHeaderSearch(SourceText text, RowLayout layout, CsvOpti
 
     private CsvRecord RecordAt(long line, string delimiter)
     {
-        var rest = TextOf(line).Contains('"') ? string.Concat(_head.Skip((int)(line - _firstLine))) : TextOf(line);
-        return new CsvSplitter(new StringReader(rest), line, delimiter[0], trims: true).Read()
+        using var rest = new HeadReader(_head, (int)(line - _firstLine));
+        return new CsvSplitter(rest, line, delimiter[0], trims: true).Read()
             ?? new CsvRecord(line, [""], "", OpenCell: null);
     }
 
@@ -180,4 +180,25 @@ internal sealed class CsvHeaderSearch(SourceText text, RowLayout layout, CsvOpti
     private static string ListColumns(CsvRecord record) => Shown.Cut(string.Join(", ", record.Filled), ListWidth);
 
     private sealed record Candidate(CsvHeader Header, List<CsvRecord> Titles);
+
+    /// <summary>Reads the lines from one on. A copy of them for each record and delimiter would be gigabytes.</summary>
+    private sealed class HeadReader(List<string> lines, int first) : TextReader
+    {
+        private int _line = first;
+        private int _column;
+
+        public override int Peek()
+        {
+            while (_line < lines.Count && _column >= lines[_line].Length)
+                (_line, _column) = (_line + 1, 0);
+            return _line < lines.Count ? lines[_line][_column] : -1;
+        }
+
+        public override int Read()
+        {
+            var sign = Peek();
+            _column++;
+            return sign;
+        }
+    }
 }

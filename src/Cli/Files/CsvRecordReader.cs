@@ -18,6 +18,9 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
     /// <summary>The line of the header, once it is found.</summary>
     public long HeaderLine { get; private set; }
 
+    /// <summary>Whether the file has all columns of an export, once the header is found.</summary>
+    public bool IsExport { get; private set; }
+
     public IEnumerable<(List<Field> Fields, string? Json)> Read()
     {
         if (ReadHeader() is not { } header)
@@ -50,11 +53,11 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
             Line = row.LastLine + 1;
         }
 
-        if (widths.TornRow is var (first, last))
+        if (widths.TornRow is { } torn && IsValidRow(header.Names, types, torn.Cells))
         {
-            Line = first;
+            Line = torn.Line;
             throw new VerbException(
-                $"The rows from here to line {last} are short, and together make one. "
+                $"The rows from here to line {torn.LastLine} are short, and together make one. "
                     + "Put quotes around the cell with the line break, or give each row all its delimiters."
             );
         }
@@ -80,11 +83,28 @@ internal sealed class CsvRecordReader(SourceText text, RowLayout layout, CsvOpti
         if (header is null)
             return null;
         HeaderLine = Line = header.Record.Line;
+        IsExport = header.IsExport;
         var names = header.Names.Where(name => name.Length > 0);
         if (names.CountBy(name => name).FirstOrDefault(name => name.Value > 1).Key is { } twice)
             throw new VerbException($"Two columns have the name '{Shown.Cut(twice)}'. Rename one.");
         text.MoveBelow(header.Record.LastLine);
         return header;
+    }
+
+    /// <summary>
+    /// Two rows that leave out their expiry have the cells of one full row, but its expiry would be the second value.
+    /// </summary>
+    private bool IsValidRow(string[] names, ColumnType?[] types, string[] cells)
+    {
+        try
+        {
+            layout.Check(ToFields(names, types, cells));
+            return true;
+        }
+        catch (VerbException)
+        {
+            return false;
+        }
     }
 
     private List<Field> ToFields(string[] names, ColumnType?[] types, string[] cells)

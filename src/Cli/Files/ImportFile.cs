@@ -69,7 +69,7 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
 
         RequireUnchanged();
         SkippedLines = reader is CsvRecordReader { HeaderLine: > 1 } csv ? csv.HeaderLine - 1 : 0;
-        Warnings = [.. doubts.All, .. WarnOfContent(isJson, last)];
+        Warnings = [.. doubts.All, .. WarnOfContent(reader, last)];
 
         Row? Next()
         {
@@ -100,14 +100,14 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     private static DateTime? WrittenAt(Stream stream) =>
         stream is FileStream file ? File.GetLastWriteTimeUtc(file.SafeFileHandle) : null;
 
-    private IEnumerable<string> WarnOfContent(bool isJson, (long Line, Row Row)? last)
+    private IEnumerable<string> WarnOfContent(IRecordReader reader, (long Line, Row Row)? last)
     {
         if (layout.Ignored.Count > 0)
             yield return $"ignored {string.Join(", ", layout.Ignored)}. "
                 + "A row has key, value, contentType and expiresAt; --key-from stores all columns.";
         if (last is not var (line, row))
             yield return "the file has no rows.";
-        else if (!isJson && layout.LooksLikeTotal(row))
+        else if (reader is CsvRecordReader { IsExport: false } && layout.LooksLikeTotal(row))
             yield return $"the last row, in line {line}, may be a line of sums. "
                 + $"It counts as data, with the key '{Shown.Key(row.Key.Bytes)}'.";
     }

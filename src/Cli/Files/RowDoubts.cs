@@ -78,7 +78,7 @@ internal sealed class RowDoubts(CsvHeader header, RowLayout layout, CsvOptions o
             warnings.Add(
                 "return",
                 row.Line - 1,
-                "ends with a carriage return alone, unlike the header. If that belongs to a cell, put the cell in quotes."
+                "ends with a carriage return alone, unlike the header. If it belongs to a cell, put that in quotes."
             );
         if (row.Raw.EndsWith('\r') && header.Record.Raw.EndsWith('\n'))
             _lineAfterLoneReturn = row.LastLine + 1;

@@ -96,6 +96,9 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
         return new Row(new Key((byte[])[.. prefix.Bytes.Span, .. key]), value, expiresAt);
     }
 
+    /// <summary>Throws as <see cref="ToRow"/> does, and adds nothing to <see cref="Ignored"/>.</summary>
+    public void Check(List<Field> fields) => new RowLayout(prefix, _keyFrom, valueFrom, expiries).ToRow(fields, null);
+
     private Blob ReadOwnValue(List<Field> fields, string? json)
     {
         if (valueFrom is not null)

@@ -16,8 +16,8 @@ internal sealed class RowWidths(CsvHeader header, bool mayOmit)
     private int _narrowestFull = int.MaxValue;
     private (long Line, int Cells) _widest;
 
-    /// <summary>The lines of the first row that line breaks tore apart, if all other rows are full.</summary>
-    public (long Line, long LastLine)? TornRow => Usual.IsCertain ? Usual.First : null;
+    /// <summary>The first row that line breaks may have torn apart, if all other rows are full.</summary>
+    public TornRow? TornRow => Usual.IsCertain ? Usual.First : null;
 
     /// <summary>Whether there are rows so far, and each has a cell for every cell of the header.</summary>
     public bool AreAllComplete => _all is { FullRows: > 0, ShortRows: 0 };
@@ -38,7 +38,9 @@ internal sealed class RowWidths(CsvHeader header, bool mayOmit)
     public void Report(LineWarnings warnings)
     {
         var rows = Usual.First is null ? _named : Usual;
-        var areShortRowsOdd = mayOmit ? rows.FullRows >= rows.ShortRows : rows.FullRows > 0 || rows.First is not null;
+        var areShortRowsOdd = mayOmit
+            ? rows.FullRows >= rows.ShortRows || rows.IsCertain
+            : rows.FullRows > 0 || rows.First is not null;
         if (rows.ShortRows > 0 && areShortRowsOdd)
             warnings.Add(
                 "short",

@@ -8,7 +8,8 @@ internal sealed class TornRows(int width)
     private long _joinedRows;
 
     /// <summary>The latest short neighbours that are not yet as wide as one row.</summary>
-    private (long Line, int Cells, int Rows) _pieces;
+    private readonly List<CsvRecord> _pieces = [];
+    private int _joinedCells;
 
     public int Width => width;
 
@@ -18,8 +19,8 @@ internal sealed class TornRows(int width)
 
     public (long Line, int Cells) FirstShort { get; private set; }
 
-    /// <summary>The lines of the first rows that make one.</summary>
-    public (long Line, long LastLine)? First { get; private set; }
+    /// <summary>The first rows that make one, joined.</summary>
+    public TornRow? First { get; private set; }
 
     /// <summary>
     /// Whether line breaks explain every short row. Where most rows have two of three cells, any two of them make one,
@@ -33,7 +34,7 @@ internal sealed class TornRows(int width)
         if (cells >= width)
         {
             FullRows++;
-            _pieces = default;
+            _pieces.Clear();
             return;
         }
 
@@ -42,13 +43,29 @@ internal sealed class TornRows(int width)
         _doShortRowsDiffer |= cells != FirstShort.Cells;
 
         // The two halves of the torn cell count as one.
-        var together = _pieces.Cells + cells - 1;
-        _pieces =
-            _pieces.Rows > 0 && together <= width ? (_pieces.Line, together, _pieces.Rows + 1) : (row.Line, cells, 1);
-        if (_pieces.Cells < width)
+        if (_joinedCells + cells - 1 > width)
+            _pieces.Clear();
+        _joinedCells = _pieces.Count > 0 ? _joinedCells + cells - 1 : cells;
+        _pieces.Add(row);
+        if (_joinedCells < width)
             return;
-        First ??= (_pieces.Line, row.LastLine);
-        _joinedRows += _pieces.Rows;
-        _pieces = default;
+        First ??= Join();
+        _joinedRows += _pieces.Count;
+        _pieces.Clear();
+    }
+
+    private TornRow Join()
+    {
+        List<string> cells = [.. _pieces[0].Cells];
+        foreach (var piece in _pieces.Skip(1))
+        {
+            cells[^1] += $"\n{piece.Cells[0]}";
+            cells.AddRange(piece.Cells.AsSpan(1));
+        }
+
+        return new(_pieces[0].Line, _pieces[^1].LastLine, [.. cells]);
     }
 }
+
+/// <summary>Neighbouring short rows, read as one.</summary>
+internal sealed record TornRow(long Line, long LastLine, string[] Cells);
