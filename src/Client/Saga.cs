@@ -33,7 +33,7 @@ public sealed record Saga(
     public bool IsPaused { get; init; }
 
     /// <summary>Its steps, in the order of the definition.</summary>
-    public IReadOnlyList<SagaStepState> Steps
+    public IReadOnlyList<SagaStepProgress> Steps
     {
         get => field ?? [];
         init;
@@ -59,7 +59,7 @@ public sealed record Saga(
 /// <param name="Reason">Why its last attempt failed, or why a person settled it; otherwise null.</param>
 /// <param name="Input">What its service gets; null before it is scheduled, and for the JSON value null.</param>
 /// <param name="Output">What its service answered, or the output of a skip; null for none.</param>
-public sealed record SagaStepState(
+public sealed record SagaStepProgress(
     string Name,
     string Status,
     int FailedAttempts,

@@ -97,7 +97,7 @@ public sealed class SagaClient
     /// <summary>Lists sagas in no particular order. One that ends meanwhile can appear twice.</summary>
     /// <param name="filter">Null for all sagas, running and ended.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    public async IAsyncEnumerable<SagaSummary> ListAsync(
+    public async IAsyncEnumerable<SagaListItem> ListAsync(
         SagaFilter? filter = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
@@ -114,7 +114,7 @@ public sealed class SagaClient
     }
 
     /// <summary>Returns the events of a saga so far, the oldest first.</summary>
-    public async IAsyncEnumerable<SagaEvent> HistoryAsync(
+    public async IAsyncEnumerable<SagaHistoryEvent> HistoryAsync(
         string id,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )

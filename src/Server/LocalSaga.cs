@@ -11,7 +11,7 @@ public sealed class LocalSaga
     internal LocalSaga(SagaView view)
     {
         _summary = view.Summary;
-        Steps = Array.ConvertAll(view.Steps, step => new LocalSagaStepState(step));
+        Steps = Array.ConvertAll(view.Steps, step => new LocalSagaStepProgress(step));
     }
 
     /// <summary>Its id.</summary>
@@ -45,15 +45,15 @@ public sealed class LocalSaga
     public bool IsPaused => _summary.IsPaused;
 
     /// <summary>Its steps, in the order of the definition.</summary>
-    public IReadOnlyList<LocalSagaStepState> Steps { get; }
+    public IReadOnlyList<LocalSagaStepProgress> Steps { get; }
 }
 
 /// <summary>One step of a saga, as it was when the database answered.</summary>
-public sealed class LocalSagaStepState
+public sealed class LocalSagaStepProgress
 {
     private readonly SagaStepView _step;
 
-    internal LocalSagaStepState(SagaStepView step) => _step = step;
+    internal LocalSagaStepProgress(SagaStepView step) => _step = step;
 
     /// <summary>Its name in the definition.</summary>
     public string Name => _step.Name;
@@ -81,9 +81,9 @@ public sealed class LocalSagaStepState
 }
 
 /// <summary>One event of a saga's history.</summary>
-public sealed class LocalSagaEvent
+public sealed class LocalSagaHistoryEvent
 {
-    internal LocalSagaEvent(SagaRow row) =>
+    internal LocalSagaHistoryEvent(SagaRow row) =>
         (Sequence, Event, Json) = (row.Sequence, row.Event, JsonElement.Parse(row.Row.Span));
 
     /// <summary>Its place in the history, from 0.</summary>

@@ -127,7 +127,7 @@ public sealed class LocalSagas
     }
 
     /// <summary>Returns the events of a saga so far, the oldest first.</summary>
-    public async IAsyncEnumerable<LocalSagaEvent> HistoryAsync(
+    public async IAsyncEnumerable<LocalSagaHistoryEvent> HistoryAsync(
         string id,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )

@@ -14,6 +14,19 @@ public sealed class SagaOperationTests(ClusterFixture fixture)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    /// <summary>A program that imports both namespaces and names such a type would no longer compile.</summary>
+    [Fact]
+    public void No_saga_type_has_the_name_of_one_that_a_silo_sees()
+    {
+        static IEnumerable<string> NamesBeside(Type type) =>
+            type
+                .Assembly.ExportedTypes.Where(other => other.Namespace == type.Namespace && !other.IsNested)
+                .Select(other => other.Name);
+
+        Assert.Empty(NamesBeside(typeof(Saga)).Intersect(NamesBeside(typeof(Interfaces.Sagas.SagaSummary))));
+        Assert.Empty(NamesBeside(typeof(Saga)).Intersect(NamesBeside(typeof(Engine.Sagas.SagaEvent))));
+    }
+
     [Fact]
     public async Task A_stuck_step_is_retried_and_then_skipped_with_an_output_for_the_next()
     {

@@ -79,7 +79,7 @@ internal sealed class ShowSagaVerb : SagaVerb
         }
     }
 
-    private static string DetailOf(SagaEvent row) =>
+    private static string DetailOf(SagaHistoryEvent row) =>
         row.Event switch
         {
             "attemptFailed" => $"{(row.Json.Flag("isUndo") ? "undo " : "")}attempt {row.Json.Text("attempt")}",

@@ -5,7 +5,7 @@ using GrainDb.Client.Http;
 namespace GrainDb.Client.Wire;
 
 /// <summary>A page of sagas.</summary>
-internal sealed record SagaPage(List<SagaSummary> Items, string? Cursor);
+internal sealed record SagaPage(List<SagaListItem> Items, string? Cursor);
 
 /// <summary>A page of a saga's history.</summary>
 internal sealed record SagaHistoryPage(List<JsonElement> Events, int Next, bool Complete);

@@ -3,9 +3,9 @@ using System.Text.Json;
 namespace GrainDb.Client;
 
 /// <summary>One event of a saga's history.</summary>
-public sealed class SagaEvent
+public sealed class SagaHistoryEvent
 {
-    internal SagaEvent(JsonElement json) => Json = json;
+    internal SagaHistoryEvent(JsonElement json) => Json = json;
 
     /// <summary>Its place in the history, from 0.</summary>
     public int Sequence => Json.GetProperty("sequence").GetInt32();

@@ -12,7 +12,7 @@ namespace GrainDb.Client;
 /// <param name="Reason">Why it waits, compensates, is stuck or was closed; null if it is none of that.</param>
 /// <param name="StartedAt">When it was started.</param>
 /// <param name="UpdatedAt">When it last went on, or ended.</param>
-public sealed record SagaSummary(
+public sealed record SagaListItem(
     string Id,
     string Definition,
     int Version,
