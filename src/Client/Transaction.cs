@@ -76,7 +76,9 @@ public sealed class Transaction
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="ttl">The key disappears this long after the commit; null for never.</param>
+    /// <param name="ttl">
+    /// The key disappears this long after the commit. Null for never, and <see cref="Ttl.Keep"/> to keep its expiry.
+    /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task PutAsync<T>(
         Keyspace<T> keyspace,
@@ -105,6 +107,34 @@ public sealed class Transaction
     /// <param name="cancellationToken">Ends the call.</param>
     public Task DeleteAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
         WriteAsync(keyspace, key, "delete", path => Ask(HttpMethod.Delete, path), cancellationToken);
+
+    /// <summary>Deletes a key at the commit, and tells whether the transaction saw it.</summary>
+    /// <typeparam name="T">Type of the value.</typeparam>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async Task<bool> DeleteIfExistsAsync<T>(
+        Keyspace<T> keyspace,
+        Key key,
+        CancellationToken cancellationToken = default
+    )
+    {
+        // A read, because a delete that is sent again finds itself. Both take their turn before any later call.
+        var exists = ExistsAsync();
+        await Task.WhenAll(exists, DeleteAsync(keyspace, key, cancellationToken));
+        return await exists;
+
+        async Task<bool> ExistsAsync()
+        {
+            ArgumentNullException.ThrowIfNull(keyspace);
+            _session ??= keyspace.Session;
+            var call = Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name);
+            var answer = await _calls.ReadAsync(keyspace.Name, key.ToBase64(), () =>
+                _transport.SendAsync(call, cancellationToken)
+            );
+            return answer.Failure?.Code != Failure.KeyNotFound && answer.Require() is not null;
+        }
+    }
 
     /// <summary>
     /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder

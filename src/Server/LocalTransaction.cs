@@ -50,6 +50,7 @@ public sealed class LocalTransaction
 
     /// <summary>
     /// Stores a value at the commit. With <paramref name="ttl"/>, 1 s to 3650 days, the key disappears after that time.
+    /// <see cref="Ttl.Keep"/> keeps its expiry.
     /// </summary>
     public Task PutAsync<T>(LocalKeyspace<T> keyspace, string key, T value, TimeSpan? ttl = null) =>
         WriteAsync(keyspace, key, () =>
@@ -61,6 +62,22 @@ public sealed class LocalTransaction
     /// <summary>Deletes a key at the commit.</summary>
     public Task DeleteAsync<T>(LocalKeyspace<T> keyspace, string key) =>
         WriteAsync(keyspace, key, () => KeyText.Deletion(key));
+
+    /// <summary>Deletes a key at the commit, and returns whether the transaction saw it.</summary>
+    public async Task<bool> DeleteIfExistsAsync<T>(LocalKeyspace<T> keyspace, string key)
+    {
+        // Both take their turn before any later call.
+        var exists = ExistsAsync();
+        await Task.WhenAll(exists, DeleteAsync(keyspace, key));
+        return await exists;
+
+        async Task<bool> ExistsAsync()
+        {
+            ArgumentNullException.ThrowIfNull(keyspace);
+            ArgumentNullException.ThrowIfNull(key);
+            return (await _calls.ReadAsync(keyspace.Name, key, () => FetchAsync(keyspace.Name, key))).Found;
+        }
+    }
 
     /// <summary>
     /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder

@@ -18,6 +18,7 @@ public sealed class ExistedTests(ClusterFixture fixture)
     [InlineData("one range")]
     [InlineData("two ranges")]
     [InlineData("interactive")]
+    [InlineData("delegate")]
     public async Task Only_the_delete_of_a_strong_key_that_exists_is_a_change(string way)
     {
         var prefix = $"existed/{way.Replace(' ', '-')}/";
@@ -99,6 +100,11 @@ public sealed class ExistedTests(ClusterFixture fixture)
                     .GetProperty("results")[0]
                     .GetProperty("existed")
                     .GetBoolean();
+            case "delegate":
+                return await _db.TransactAsync(
+                    txn => txn.DeleteIfExistsAsync(_texts, key, Ending),
+                    cancellationToken: Ending
+                );
             case "interactive":
                 var id = (await PostAsync("/v1/txn", "{}")).GetProperty("id").GetString();
                 var existed = await SendDeleteAsync($"/v1/txn/{id}/kv/{keyspace}/{key}");

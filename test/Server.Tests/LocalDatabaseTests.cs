@@ -107,6 +107,18 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
 
         Assert.True(await _numbers.DeleteIfExistsAsync("existed", Token));
         Assert.False(await _numbers.DeleteIfExistsAsync("existed", Token));
+
+        await _numbers.PutAsync("existed", 2, cancellationToken: Token);
+        var found = await silo.Db.TransactAsync(
+            txn =>
+                Task.WhenAll(
+                    txn.DeleteIfExistsAsync(_numbers, "existed"),
+                    txn.DeleteIfExistsAsync(_numbers, "existed")
+                ),
+            cancellationToken: Token
+        );
+        Assert.Equal([true, false], found);
+        Assert.Null(await _numbers.GetAsync("existed", Token));
     }
 
     [Fact]
