@@ -45,7 +45,7 @@ public sealed class SeedTests
     public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
     {
         var seeds = Effort.Of(8, 200);
-        var results = new List<RunResult>();
+        var violations = new List<string>();
         var options = new RunOptions
         {
             Expiries = true,
@@ -53,12 +53,12 @@ public sealed class SeedTests
             Script = Script.None,
         };
 
-        Seeds.Run(Effort.FirstSeed, seeds, options, keepsGoing: false, results.Add);
-
-        Assert.Empty(
-            results.SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        var summary = Seeds.Run(Effort.FirstSeed, seeds, options, keepsGoing: false, result =>
+            violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
-        Progress.Exceeds(seeds * 10, results.Sum(result => result.Expiries), "expiries were given");
+
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Progress.Exceeds(seeds * 10, summary.Expiries, "expiries were given");
     }
 
     [Fact]

@@ -28,6 +28,8 @@ internal sealed class SeedsSummary
     public long ReadsAtReaders { get; set; }
 
     public long RefusedForMemory { get; set; }
+
+    public long Expiries { get; set; }
 }
 
 /// <summary>Runs many seeds, one per core at a time; each for itself is a single thread.</summary>
@@ -62,6 +64,7 @@ internal static class Seeds
                     summary.Moves += result.Moves;
                     summary.ReadsAtReaders += result.ReadsAtReaders;
                     summary.RefusedForMemory += result.RefusedForMemory;
+                    summary.Expiries += result.Expiries;
                     summary.Events += result.Events;
                     if (result.Violations.Count == 0)
                         return;
