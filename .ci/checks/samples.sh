@@ -10,7 +10,7 @@ start_sample() { # name sample settings...
         --urls http://127.0.0.1:0 "${@:3}"
     await "$1" 'Application started'
 }
-address_of() { sed -n 's/.*Now listening on: //p' "$1.log"; }
+address_of() { sed -n 's/.*Now listening on: //p' "$1.log" | tail -n 1; } # a shop's node listens first
 ask() { curl --no-progress-meter --max-time "$hanging_seconds" "$@"; }
 statuses() { # curl's arguments: sends all requests at once, and counts each status, as in "5x200 15x429"
     ask --parallel --parallel-immediate --write-out '%{stderr}%{http_code}\n' "$@" 2>&1 >/dev/null |

@@ -22,6 +22,8 @@ public sealed class LocalTransaction
     private LocalTransaction(NodeAccess node, TransactionId id, CancellationToken cancellation) =>
         (_node, _id, _cancellation) = (node, id, cancellation);
 
+    internal TransactionId Id => _id;
+
     private IsolationLevel? Isolation { get; init; }
 
     /// <summary>Reads a key. Returns null if it does not exist.</summary>

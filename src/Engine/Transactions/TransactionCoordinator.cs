@@ -151,9 +151,28 @@ public sealed partial class TransactionCoordinator
     /// <param name="write">The write, with the user's key.</param>
     /// <param name="timeout">The time for the request.</param>
     /// <param name="cancellationToken">Ends the request.</param>
-    public async ValueTask<Failure?> WriteAsync(
+    public ValueTask<Failure?> WriteAsync(
         string keyspace,
         KeyWrite write,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => AcceptAsync(keyspace, write, _context, timeout, cancellationToken);
+
+    /// <summary>
+    /// Keeps a write of the database itself in a client's transaction. It may go to a system keyspace.
+    /// </summary>
+    /// <returns>Null if the write is accepted, otherwise the reason why not.</returns>
+    public ValueTask<Failure?> WriteSystemAsync(
+        string keyspace,
+        KeyWrite write,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => AcceptAsync(keyspace, write, _context with { MayWriteSystem = true }, timeout, cancellationToken);
+
+    private async ValueTask<Failure?> AcceptAsync(
+        string keyspace,
+        KeyWrite write,
+        CoordinatorContext rules,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -164,7 +183,7 @@ public sealed partial class TransactionCoordinator
             return over;
         if (_options.ReadOnly)
             return Invalid("the transaction is read-only");
-        if (WriteRules.Check(keyspace, write, _context) is { } invalid)
+        if (WriteRules.Check(keyspace, write, rules) is { } invalid)
             return invalid;
         var (routes, failure) = await FindAsync(keyspace, budget, cancellationToken);
         if (failure is not null)

@@ -30,7 +30,7 @@ internal static class SystemKeyspaces
     /// <summary>What the shipping service keeps: shipments, effect records.</summary>
     public const string Shipments = "system.shipments";
 
-    /// <summary>Effect records of steps whose services lie outside the database.</summary>
+    /// <summary>Effect records of steps whose services are not built in.</summary>
     public const string Calls = "system.calls";
 
     /// <summary>The audit log. A database has it only from the first entry on.</summary>
@@ -134,7 +134,7 @@ internal static class SystemKeyspaces
             : $"{keyspace}.{string.Concat(region.Take(24).Select(char.ToLowerInvariant))}."
                 + $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(region)).AsSpan(0, 8))}";
 
-    /// <summary>The keyspace with the effect records of HTTP services for the sagas in a keyspace.</summary>
+    /// <summary>The keyspace with the effect records of HTTP and C# steps for the sagas in a keyspace.</summary>
     public static string CallsBeside(string sagas) => Calls + sagas[Sagas.Length..];
 
     /// <summary>

@@ -28,6 +28,22 @@ internal sealed record SagaCall(
 {
     /// <summary>When the saga was started. It distinguishes the saga from an earlier one with the same id.</summary>
     public DateTimeOffset StartedAt { get; init; }
+
+    /// <summary>The action that this call undoes, or null. Several actions can have the same compensation.</summary>
+    public string? Undoes { get; init; }
+
+    /// <summary>What an external service recognizes all attempts by.</summary>
+    public string IdempotencyKey => $"{Saga}/{Step}/{(IsUndo ? "undo" : "do")}";
+
+    /// <summary>
+    /// The answer of a node that cannot make this call. During a deployment other nodes can, and soon this one.
+    /// </summary>
+    public SagaCallResult MissingOn(string node, string service) =>
+        new(
+            SagaCallStatus.Transient,
+            default,
+            $"step '{Step}': node {node} has no action '{Action}' of service '{service}'"
+        );
 }
 
 /// <summary>

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
 
@@ -9,7 +11,13 @@ namespace GrainDb.Grains.Sagas;
 /// <summary>
 /// Calls services within the step's timeout, and measures and traces the calls. Failures are results, not exceptions.
 /// </summary>
-internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time, ILogger<SagaCalls> logger)
+internal sealed class SagaCalls(
+    SagaServiceRegistry services,
+    CallRecords records,
+    NodeOptions node,
+    TimeProvider time,
+    ILogger<SagaCalls> logger
+)
 {
     /// <summary>
     /// A service may ignore its cancellation token. The saga waits this much longer than the timeout and then abandons
@@ -25,9 +33,10 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         var action = call.IsUndo ? step.Compensation! : step.Action;
         using var activity = Begin(state, call, action);
         var started = time.GetTimestamp();
+        var request = ToCall(state, call.Step, call.IsUndo, call.Attempt);
         var result = services.Find(step.Service) is { } service
-            ? await CallAsync(service, ToCall(state, call.Step, call.IsUndo, call.Attempt), stopping)
-            : new SagaCallResult(SagaCallStatus.Bug, default, $"there is no service '{step.Service}'");
+            ? await CallAsync(service, request, stopping)
+            : request.MissingOn(node.Name, step.Service);
         SagaInstruments.Called(step, call.IsUndo, result.Status, time.GetElapsedTime(started));
         activity?.SetTag("graindb.saga.result", SagaJson.NameOf(result.Status));
         if (result.Status != SagaCallStatus.Completed)
@@ -66,7 +75,7 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
     }
 
     /// <summary>Settles a step on a person's word, so that later calls of it have no effect.</summary>
-    /// <returns>Null if the step is settled or its service no longer exists; otherwise the reason why not.</returns>
+    /// <returns>Null if the step is settled; otherwise the reason why not.</returns>
     public async Task<string?> SettleAsync(
         SagaState state,
         SagaStepState step,
@@ -76,14 +85,15 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         TimeSpan timeout
     )
     {
-        if (services.Find(step.Step.Service) is not { } service)
-            return null;
         using var ending = new CancellationTokenSource(timeout, time);
         try
         {
-            return await service
-                .SettleAsync(ToCall(state, step, isUndo, step.Failed + 1), isDone, output, ending.Token)
-                .WaitAsync(timeout + Grace, time, CancellationToken.None);
+            // A service that this node lacks is not built in, and other nodes may still call it.
+            var call = ToCall(state, step, isUndo, step.Failed + 1);
+            var settling = services.Find(step.Step.Service) is { } service
+                ? service.SettleAsync(call, isDone, output, ending.Token)
+                : records.SettleAsync(call, isDone, output, ending.Token);
+            return await settling.WaitAsync(timeout + Grace, time, CancellationToken.None);
         }
         catch (Exception exception) when (exception is OperationCanceledException or TimeoutException)
         {
@@ -108,6 +118,7 @@ internal sealed class SagaCalls(SagaServiceRegistry services, TimeProvider time,
         )
         {
             StartedAt = saga.StartedAt,
+            Undoes = isUndo ? step.Step.Action : null,
         };
 
     private static Activity? Begin(SagaState state, SagaAction.Call call, string action)

@@ -1,5 +1,6 @@
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -18,6 +19,8 @@ internal static class SagaParts
         services.AddSingleton<SagaDefinitions>();
         services.AddSingleton<SagaLog>();
         services.AddSingleton<SagaCalls>();
+        services.AddSingleton<CallRecords>();
+        services.AddSingleton<TransactionRecords>();
         services.AddSingleton<SagaList>();
         services.AddSingleton<RunningSagas>();
         services.AddSingleton<SagaRoutes>();

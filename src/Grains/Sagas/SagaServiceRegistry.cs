@@ -8,8 +8,20 @@ internal sealed class SagaServiceRegistry
 {
     private readonly FrozenDictionary<string, ISagaService> _services;
 
+    /// <exception cref="InvalidOperationException">Two services have the same name.</exception>
     public SagaServiceRegistry(IEnumerable<ISagaService> services) =>
-        _services = services.ToFrozenDictionary(service => service.Name, StringComparer.Ordinal);
+        _services = services
+            .GroupBy(service => service.Name, StringComparer.Ordinal)
+            .ToFrozenDictionary(
+                same => same.Key,
+                same =>
+                    same.Count() == 1
+                        ? same.First()
+                        : throw new InvalidOperationException(
+                            $"two saga services have the name '{same.Key}'; a service is built in, HTTP or C#"
+                        ),
+                StringComparer.Ordinal
+            );
 
     /// <summary>Returns the service; null if there is none with that name.</summary>
     public ISagaService? Find(string name) => _services.GetValueOrDefault(name);

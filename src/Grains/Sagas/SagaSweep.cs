@@ -5,6 +5,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -32,6 +33,7 @@ internal sealed class SagaSweep(
     LocalRanges local,
     SagaDefinitions definitions,
     SagaServiceRegistry services,
+    CallRecords records,
     DatabaseTime time,
     ILogger<SagaSweep> logger
 ) : BackgroundLoop
@@ -141,13 +143,13 @@ internal sealed class SagaSweep(
                 .Select(group => (services.Find(group.Key), group))
         )
         {
-            foreach (
-                var some in service is null
-                    ? []
-                    : kept.Select(step => (step.Saga, step.Step)).Chunk(Participants.Participant.MaxForgottenAtOnce)
-            )
+            foreach (var some in kept.Select(step => (step.Saga, step.Step)).Chunk(Participant.MaxForgottenAtOnce))
             {
-                if (await service!.ForgetAsync(some, cutoff, stopping) is { } failure)
+                // Records of a service that this node lacks would answer for a later saga with the same id.
+                var forgetting = service is null
+                    ? records.ForgetAsync(some, cutoff, stopping)
+                    : service.ForgetAsync(some, cutoff, stopping);
+                if (await forgetting is { } failure)
                 {
                     Report(some[0].Saga, failure);
                     return false;

@@ -11,7 +11,7 @@ namespace GrainDb.Grains.Transactions;
 /// </summary>
 internal sealed class OpenTransactions(StorageOptions options)
 {
-    private readonly ConcurrentDictionary<TransactionId, bool> _here = new();
+    private readonly ConcurrentDictionary<TransactionId, TransactionCoordinator> _here = new();
     private int _count;
 
     public WriteRoom Room { get; } = new(options.TransitBytes);
@@ -21,15 +21,14 @@ internal sealed class OpenTransactions(StorageOptions options)
     /// <summary>Whether a transaction's grain is here. It stays for a while after the transaction's end.</summary>
     public bool Contains(TransactionId transaction) => _here.ContainsKey(transaction);
 
+    /// <summary>Returns null if the transaction's grain is not here.</summary>
+    public TransactionCoordinator? Find(TransactionId transaction) => _here.GetValueOrDefault(transaction);
+
     /// <returns>Why there is no room; null when there is.</returns>
-    public Failure? TryEnter(TransactionId transaction)
+    public Failure? TryEnter()
     {
         if (Interlocked.Increment(ref _count) <= TransactionLimits.MaxOpenPerNode)
-        {
-            _here[transaction] = true;
             return null;
-        }
-
         Leave();
         return Failure.NotApplied(
             ErrorCode.Overloaded,
@@ -41,6 +40,8 @@ internal sealed class OpenTransactions(StorageOptions options)
     }
 
     public void Leave() => Interlocked.Decrement(ref _count);
+
+    public void Remember(TransactionCoordinator transaction) => _here[transaction.Id] = transaction;
 
     public void Forget(TransactionId transaction) => _here.TryRemove(transaction, out _);
 }

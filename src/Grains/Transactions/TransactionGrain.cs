@@ -50,7 +50,7 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
             return Task.FromResult(
                 TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken)
             );
-        if (open.TryEnter(id) is { } full)
+        if (open.TryEnter() is { } full)
         {
             DeactivateOnIdle();
             return Task.FromResult(TransactionBegun.Failed(full));
@@ -58,6 +58,7 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
 
         _isOpen = true;
         _transaction = new TransactionCoordinator(context, id, options, open.Room);
+        open.Remember(_transaction);
         this.RegisterGrainTimer(
             static (self, _) => self.LookAfterAsync(),
             this,

@@ -350,7 +350,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     private HttpKeyForms Forms(int node) =>
         new(cluster.Nodes.Service<IKeyValueStore>(node), cluster.Nodes.Service<SagaHomes>(node));
 
-    private HttpCallRecords Records(int node) =>
+    private CallRecords Records(int node) =>
         new(cluster.Nodes.Service<Participant>(node), cluster.Nodes.Service<SagaHomes>(node));
 
     private static HttpResponseMessage Answer(int status, string body) =>

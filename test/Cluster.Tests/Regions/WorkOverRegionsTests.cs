@@ -422,9 +422,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
             new Uri("http://127.0.0.1:9"),
             new Dictionary<string, string?> { ["book"] = "cancel" }
         );
-        silo.Services.AddSingleton<IIncomingGrainCallFilter>(_watcher)
-            .AddSingleton<HttpCallRecords>()
-            .AddSingleton<HttpKeyForms>();
+        silo.Services.AddSingleton<IIncomingGrainCallFilter>(_watcher).AddSingleton<HttpKeyForms>();
         silo.Services.AddSingleton<ISagaService>(provider =>
             ActivatorUtilities.CreateInstance<HttpSagaService>(
                 provider,

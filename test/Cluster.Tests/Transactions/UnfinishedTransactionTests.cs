@@ -39,7 +39,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
     {
         var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);
         for (var i = open.Count; i < TransactionLimits.MaxOpenPerNode - 1; i++)
-            Assert.Null(open.TryEnter(default));
+            Assert.Null(open.TryEnter());
         var last = await _client.BeginAsync(0);
         var options = new TransactionOptions(
             IsolationLevel.Snapshot,

@@ -1,3 +1,4 @@
+using GrainDb.Grains.Sagas.Participants;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Grains.Sagas.Http;
@@ -9,7 +10,6 @@ internal static class HttpSagaParts
     {
         if (http.Services.Count == 0)
             return;
-        services.AddSingleton<HttpCallRecords>();
         services.AddSingleton<HttpKeyForms>();
         services.AddSingleton<HttpCaller>();
         foreach (var service in http.Services)
@@ -18,7 +18,7 @@ internal static class HttpSagaParts
                 service,
                 http.AllowedTargets,
                 provider.GetRequiredService<HttpCaller>().Invoker,
-                provider.GetRequiredService<HttpCallRecords>(),
+                provider.GetRequiredService<CallRecords>(),
                 provider.GetRequiredService<HttpKeyForms>(),
                 provider.GetRequiredService<TimeProvider>()
             ));

@@ -2,6 +2,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Polly;
@@ -12,14 +13,14 @@ namespace GrainDb.Grains.Sagas.Http;
 /// <summary>
 /// A service outside the database. A call is a POST with an <c>Idempotency-Key</c> that is the same over all attempts,
 /// nodes and restarts. By that key the service must make one effect of all calls. The database helps with its own
-/// records (<see cref="HttpCallRecords"/>): once a step's undo has begun, or a person has settled the step, no later
+/// records (<see cref="CallRecords"/>): once a step's undo has begun, or a person has settled the step, no later
 /// <c>do</c> leaves this cluster.
 /// </summary>
 internal sealed class HttpSagaService(
     HttpServiceOptions options,
     IReadOnlySet<string> allowedTargets,
     HttpMessageInvoker http,
-    HttpCallRecords records,
+    CallRecords records,
     HttpKeyForms forms,
     TimeProvider time
 ) : ISagaService
@@ -72,7 +73,7 @@ internal sealed class HttpSagaService(
             var (unknown, isQuoted) = await forms.FindAsync(call, linked.Token);
             if (unknown is not null)
                 return new SagaCallResult(SagaCallStatus.Transient, default, unknown.Detail);
-            var key = $"{call.Saga}/{call.Step}/{(call.IsUndo ? "undo" : "do")}";
+            var key = call.IdempotencyKey;
             if (isQuoted)
                 key = $"\"{key}\""; // names contain no characters that need escaping
 

@@ -27,7 +27,47 @@ internal sealed record EffectDecision(
     /// <param name="effect">The business effect of the step.</param>
     /// <exception cref="JsonException">An effect record cannot be read.</exception>
     public static EffectDecision Of(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect) =>
-        call.IsUndo ? Undo(keys, rows, call, effect) : Do(keys, rows, call, effect);
+        ByRecords(keys, rows, call)
+        ?? ByPlan(keys, call, call.IsUndo ? effect.Undo(rows, keys.OutputOfDo(rows)) : effect.Do(rows));
+
+    /// <summary>
+    /// Decides a call by its records alone. Returns null if the service must plan the effect or its inverse.
+    /// </summary>
+    /// <exception cref="JsonException">An effect record cannot be read.</exception>
+    public static EffectDecision? ByRecords(EffectKeys keys, KnownRows rows, SagaCall call) =>
+        call.IsUndo ? Undo(keys, rows, call) : Do(keys, rows, call);
+
+    /// <summary>Decides a call that <see cref="ByRecords"/> left to the service.</summary>
+    public static EffectDecision ByPlan(EffectKeys keys, SagaCall call, EffectPlan plan)
+    {
+        var digest = EffectRecord.DigestOf(call.Input);
+        return plan switch
+        {
+            EffectPlan.Carry undo when call.IsUndo => new EffectDecision(
+                Completed(undo.Output),
+                [keys.Rows.Exists(keys.Do), keys.Rows.Absent(keys.Undo), .. undo.Checks],
+                [
+                    .. undo.Writes,
+                    keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Undone, digest, undo.Output, Reason: null)),
+                ]
+            ),
+            EffectPlan.Carry carry => new EffectDecision(
+                Completed(carry.Output),
+                [.. Untouched(keys), .. carry.Checks],
+                [
+                    .. carry.Writes,
+                    keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Done, digest, carry.Output, Reason: null)),
+                ]
+            ),
+            EffectPlan.Reject reject when !call.IsUndo => new EffectDecision(
+                Rejected(reject.Reason),
+                [.. Untouched(keys), .. reject.Checks],
+                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, default, reject.Reason))]
+            ),
+            EffectPlan.Broken broken => Bug(broken.Reason),
+            _ => throw new InvalidOperationException($"a plan of type {plan.GetType().Name} for {call.Action}"),
+        };
+    }
 
     /// <summary>
     /// Decides how to record that a person settled a step. An existing record stays. Rejected if the service has
@@ -60,10 +100,15 @@ internal sealed record EffectDecision(
     }
 
     /// <summary>
-    /// Decides whether an HTTP service may be called: returns <paramref name="mayCall"/>, or the recorded answer.
+    /// Decides whether an external service may be called: returns <paramref name="mayCall"/>, or the recorded answer.
     /// Before the first undo, the transaction records that the undo begins.
     /// </summary>
-    public static EffectDecision BeforeHttpCall(EffectKeys keys, KnownRows rows, SagaCall call, SagaCallResult mayCall)
+    public static EffectDecision BeforeExternalCall(
+        EffectKeys keys,
+        KnownRows rows,
+        SagaCall call,
+        SagaCallResult mayCall
+    )
     {
         var (done, undone) = (keys.Find(rows, keys.Do), keys.Find(rows, keys.Undo));
         return call.IsUndo switch
@@ -84,7 +129,7 @@ internal sealed record EffectDecision(
         };
     }
 
-    private static EffectDecision Do(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect)
+    private static EffectDecision? Do(EffectKeys keys, KnownRows rows, SagaCall call)
     {
         var digest = EffectRecord.DigestOf(call.Input);
         if (keys.Find(rows, keys.Do) is { } done)
@@ -98,24 +143,7 @@ internal sealed record EffectDecision(
             );
         }
 
-        return effect.Do(rows) switch
-        {
-            EffectPlan.Carry plan => new EffectDecision(
-                Completed(plan.Output),
-                [.. Untouched(keys), .. plan.Checks],
-                [
-                    .. plan.Writes,
-                    keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Done, digest, plan.Output, Reason: null)),
-                ]
-            ),
-            EffectPlan.Reject plan => new EffectDecision(
-                Rejected(plan.Reason),
-                [.. Untouched(keys), .. plan.Checks],
-                [keys.Rows.Put(keys.Do, new EffectRecord(EffectKind.Rejected, digest, default, plan.Reason))]
-            ),
-            EffectPlan.Broken plan => Bug(plan.Reason),
-            var plan => throw new InvalidOperationException($"a plan of type {plan.GetType().Name}"),
-        };
+        return null;
     }
 
     /// <summary>Answers a repeated <c>do</c> from its record.</summary>
@@ -130,7 +158,7 @@ internal sealed record EffectDecision(
             _ => Answered(Rejected(done.Reason ?? "")),
         };
 
-    private static EffectDecision Undo(EffectKeys keys, KnownRows rows, SagaCall call, IEffect effect)
+    private static EffectDecision? Undo(EffectKeys keys, KnownRows rows, SagaCall call)
     {
         if (keys.Find(rows, keys.Undo) is { } undone)
             return Answered(Completed(undone.Output));
@@ -147,21 +175,9 @@ internal sealed record EffectDecision(
             );
         }
 
-        if (done.Input != digest)
-            return Bug($"step {call.Step} of saga {call.Saga} was carried out with a different input");
-        return effect.Undo(rows, done.Output) switch
-        {
-            EffectPlan.Carry plan => new EffectDecision(
-                Completed(plan.Output),
-                [keys.Rows.Exists(keys.Do), keys.Rows.Absent(keys.Undo), .. plan.Checks],
-                [
-                    .. plan.Writes,
-                    keys.Rows.Put(keys.Undo, new EffectRecord(EffectKind.Undone, digest, plan.Output, Reason: null)),
-                ]
-            ),
-            EffectPlan.Broken plan => Bug(plan.Reason),
-            var plan => throw new InvalidOperationException($"an inverse of type {plan.GetType().Name}"),
-        };
+        return done.Input == digest
+            ? null
+            : Bug($"step {call.Step} of saga {call.Saga} was carried out with a different input");
     }
 
     private static TransactCheck[] Untouched(EffectKeys keys) =>

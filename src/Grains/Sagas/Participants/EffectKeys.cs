@@ -12,6 +12,9 @@ internal sealed record EffectKeys(KeyspaceRows Rows, string Saga, string Step)
 
     public string Undo { get; } = $"effect/{Saga}/{Step}/undo";
 
+    /// <summary>The output that an undo gets. The <c>do</c> record must exist.</summary>
+    public JsonElement OutputOfDo(KnownRows rows) => Find(rows, Do)!.Output;
+
     /// <summary>Returns the record; null if it does not exist or was not read.</summary>
     /// <exception cref="JsonException">The record cannot be read.</exception>
     public EffectRecord? Find(KnownRows rows, string key)

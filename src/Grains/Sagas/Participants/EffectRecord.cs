@@ -27,7 +27,7 @@ internal enum EffectKind
     Settled = 6,
 
     /// <summary>
-    /// <c>undo</c> of an HTTP service: the undo has begun, and no later <c>do</c> leaves this cluster.
+    /// <c>undo</c> of an external service: the undo has begun, and no later <c>do</c> leaves this cluster.
     /// </summary>
     Begun = 7,
 }

@@ -1,32 +1,51 @@
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Meta;
-using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
-namespace GrainDb.Grains.Sagas.Http;
+namespace GrainDb.Grains.Sagas.Participants;
 
 /// <summary>
-/// The effect records of HTTP services, in <c>system.calls</c> or the keyspace of the saga's region. They say that a
-/// person settled a step, or that its undo has begun. The node reads them before each call, so no later <c>do</c>
-/// leaves the cluster. The service must refuse a <c>do</c> that had left before, by its idempotency key.
+/// The effect records of all services that are not built in, in <c>system.calls</c> or the keyspace of the saga's
+/// region. For an external service they say that a person settled a step, or that its undo has begun. The node reads
+/// them before each call, so no later <c>do</c> leaves the cluster. The service must refuse a <c>do</c> that had left
+/// before, by its idempotency key. A transactional step has all kinds of records here.
 /// </summary>
-internal sealed class HttpCallRecords(Participant participant, SagaHomes homes)
+internal sealed class CallRecords(Participant participant, SagaHomes homes)
 {
-    /// <summary>Reads the records of a step before a call of its service.</summary>
+    public EffectKeys KeysOf(SagaCall call) => new(RowsOf(call.Saga), call.Saga, call.Step);
+
+    /// <summary>Reads the records of a step before a call of an external service.</summary>
     /// <returns>The recorded answer; null if the service must be called.</returns>
     public async Task<SagaCallResult?> BeginAsync(SagaCall call, CancellationToken cancellationToken)
     {
-        var keys = new EffectKeys(RowsOf(call.Saga), call.Saga, call.Step);
+        var keys = KeysOf(call);
         var mayCall = new SagaCallResult(SagaCallStatus.Completed, default, "");
         var result = await participant.DecideAsync(
             keys,
             call,
-            rows => EffectDecision.BeforeHttpCall(keys, rows, call, mayCall),
+            rows => EffectDecision.BeforeExternalCall(keys, rows, call, mayCall),
             cancellationToken
         );
         return ReferenceEquals(result, mayCall) ? null : result;
+    }
+
+    /// <summary>
+    /// Records the refusal of a transactional step. If another call has recorded an outcome meanwhile, that is the
+    /// answer.
+    /// </summary>
+    public Task<SagaCallResult> RejectAsync(SagaCall call, string reason, CancellationToken cancellationToken)
+    {
+        var keys = KeysOf(call);
+        return participant.DecideAsync(
+            keys,
+            call,
+            rows =>
+                EffectDecision.ByRecords(keys, rows, call)
+                ?? EffectDecision.ByPlan(keys, call, new EffectPlan.Reject([], reason)),
+            cancellationToken
+        );
     }
 
     /// <summary>Records that a person settled a step.</summary>

@@ -1,0 +1,65 @@
+using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Grains.Sagas.Participants;
+
+/// <summary>
+/// Reads and writes effect records in an interactive transaction that began on this node. It goes to the coordinator
+/// directly: no grain method may write a system keyspace, because the application's code has the same transaction.
+/// </summary>
+internal sealed class TransactionRecords(OpenTransactions open)
+{
+    /// <summary>Reads both records of a step.</summary>
+    /// <exception cref="GrainDbException">A read failed.</exception>
+    public async Task<KnownRows> ReadAsync(
+        TransactionId transaction,
+        EffectKeys keys,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var rows = new Dictionary<string, ScanItem?>(StringComparer.Ordinal);
+        foreach (var key in new[] { keys.Do, keys.Undo })
+        {
+            var bytes = keys.Rows.Read(key).Start;
+            var read = await Find(transaction).ReadAsync(keys.Rows.Name, bytes, timeout, cancellationToken);
+            if (read.Failure is { } failure)
+                throw new GrainDbException(failure);
+            rows[key] = read.Found ? new ScanItem(bytes, read.Version, read.ContentType, read.Value) : null;
+        }
+
+        return KnownRows.Of(rows);
+    }
+
+    /// <summary>Adds records to the transaction's writes.</summary>
+    /// <exception cref="GrainDbException">The transaction did not take one.</exception>
+    public async Task WriteAsync(
+        TransactionId transaction,
+        IReadOnlyList<TransactWrite> records,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var record in records)
+        {
+            if (
+                await Find(transaction).WriteSystemAsync(record.Keyspace, record.Write, timeout, cancellationToken) is
+                { } failure
+            )
+                throw new GrainDbException(failure);
+        }
+    }
+
+    /// <summary>A silo that stops has deactivated the transaction's grain, or has placed it elsewhere.</summary>
+    private TransactionCoordinator Find(TransactionId transaction) =>
+        open.Find(transaction)
+        ?? throw new GrainDbException(
+            Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"transaction {transaction} is not on the node that runs the step"
+            )
+        );
+}

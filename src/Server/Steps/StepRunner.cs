@@ -1,0 +1,124 @@
+using System.Text.Json;
+using GrainDb.Engine.Sagas;
+using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Participants;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Server.Steps;
+
+/// <summary>
+/// Runs one attempt of an application's step, and turns its end into an answer for the saga. The rules of
+/// <see cref="EffectDecision"/> decide whether the application's code runs at all (docs/protocols/participants.md).
+/// </summary>
+internal sealed class StepRunner(
+    IServiceProvider services,
+    CallRecords records,
+    TransactionRecords inTransaction,
+    ILogger<StepRunner> logger
+)
+{
+    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    public async Task<SagaCallResult> RunAsync(RegisteredStep step, SagaCall call, CancellationToken cancellationToken)
+    {
+        RequestContext.Clear(); // it belongs to whatever call activated the saga
+        var context = new StepContext(call.Saga, call.Step, call.Attempt, call.IdempotencyKey, cancellationToken);
+        try
+        {
+            return step.IsTransactional
+                ? await TransactAsync(step, call, context)
+                : await records.BeginAsync(call, cancellationToken) ?? await CallAsync(step, call, context);
+        }
+        catch (StepRejectedException rejected)
+        {
+            var reason = SagaLimits.Shorten(rejected.Message);
+            return step.IsTransactional && !call.IsUndo
+                ? await records.RejectAsync(call, reason, cancellationToken)
+                : new SagaCallResult(SagaCallStatus.Rejected, default, reason);
+        }
+        catch (BrokenStepException broken)
+        {
+            return new SagaCallResult(SagaCallStatus.Bug, default, broken.Message);
+        }
+        catch (GrainDbException exception) when (step.IsTransactional && IsPassing(exception.Failure))
+        {
+            var status =
+                exception.Failure.Outcome == Outcome.NotApplied ? SagaCallStatus.Transient : SagaCallStatus.Unknown;
+            return new SagaCallResult(status, default, exception.Failure.Detail);
+        }
+        catch (Exception exception)
+            when (exception is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        {
+            // The message stays in the log: it may have secrets, and every reader of sagas sees the reason.
+            SagasLog.ServiceThrew(logger, exception, call.Saga, step.Service, call.Action);
+            return new SagaCallResult(
+                SagaCallStatus.Unknown,
+                default,
+                $"{step.Class.Name} threw {exception.GetType().Name}; see the node's log"
+            );
+        }
+    }
+
+    /// <summary>Whether the database failed, and not the step.</summary>
+    private static bool IsPassing(Failure failure) =>
+        failure.Retryable || failure.Outcome != Outcome.NotApplied || failure.Code == ErrorCode.RegionUnreachable;
+
+    private async Task<SagaCallResult> CallAsync(RegisteredStep step, SagaCall call, StepContext context)
+    {
+        await using var scope = services.CreateAsyncScope();
+        var handler = (IExternalStep)scope.ServiceProvider.GetRequiredKeyedService<StepHandler>(step);
+        if (!call.IsUndo)
+            return new SagaCallResult(SagaCallStatus.Completed, await handler.DoAsync(call.Input, context), "");
+        await handler.UndoAsync(call.Input, context);
+        return new SagaCallResult(SagaCallStatus.Completed, default, "");
+    }
+
+    /// <remarks>
+    /// The transaction is serializable and reads both records, so it commits only if the rules would still decide the
+    /// same. It needs none of the decision's checks.
+    /// </remarks>
+    private Task<SagaCallResult> TransactAsync(RegisteredStep step, SagaCall call, StepContext context)
+    {
+        var keys = records.KeysOf(call);
+
+        // Not by the constructor: the database needs the node's start, which needs all services of sagas.
+        var db = services.GetRequiredService<LocalDatabase>();
+        return db.TransactAsync(
+            async txn =>
+            {
+                var rows = await inTransaction.ReadAsync(txn.Id, keys, call.Timeout, context.CancellationToken);
+                var decision = ByRecords(keys, rows, call);
+                if (decision is null)
+                {
+                    await using var scope = services.CreateAsyncScope();
+                    var handler = (ITransactionalStep)scope.ServiceProvider.GetRequiredKeyedService<StepHandler>(step);
+                    JsonElement output = default;
+                    if (call.IsUndo)
+                        await handler.UndoAsync(call.Input, keys.OutputOfDo(rows), txn, context);
+                    else
+                        output = await handler.DoAsync(call.Input, txn, context);
+                    decision = EffectDecision.ByPlan(keys, call, new EffectPlan.Carry([], [], output));
+                }
+
+                await inTransaction.WriteAsync(txn.Id, decision.Writes, call.Timeout, context.CancellationToken);
+                return decision.Answer;
+            },
+            IsolationLevel.Serializable,
+            context.CancellationToken
+        );
+    }
+
+    private static EffectDecision? ByRecords(EffectKeys keys, KnownRows rows, SagaCall call)
+    {
+        try
+        {
+            return EffectDecision.ByRecords(keys, rows, call);
+        }
+        catch (JsonException exception)
+        {
+            throw new BrokenStepException(exception.Message, exception);
+        }
+    }
+}

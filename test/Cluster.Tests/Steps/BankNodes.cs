@@ -1,0 +1,59 @@
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Sagas;
+using GrainDb.Server;
+
+namespace GrainDb.Cluster.Tests.Steps;
+
+/// <summary>Three silos of the bank, with the definition <c>pay</c>.</summary>
+public sealed class BankNodes : IAsyncLifetime
+{
+    private const string Definition = """
+        {"steps":[
+          {"name":"charge","service":"bank","action":"charge","compensation":"refund","timeout":"3m",
+           "retry":{"firstPause":"10ms","longestPause":"200ms","forwardAttempts":1000,"backwardAttempts":1000}},
+          {"name":"notify","service":"bank","action":"notify","compensation":"refund","input":"$.steps.charge",
+           "retry":{"firstPause":"10ms","longestPause":"200ms","forwardAttempts":1000,"backwardAttempts":1000}},
+          {"name":"approve","service":"bank","action":"approve","kind":"pivot",
+           "retry":{"firstPause":"10ms","longestPause":"200ms","forwardAttempts":1000}}
+        ]}
+        """;
+
+    internal Bank Bank { get; } = new();
+
+    internal GrainDbCluster Cluster { get; private set; } = null!;
+
+    /// <summary>Runs after the bank's own setup.</summary>
+    internal Action<ISiloBuilder>? ConfigureNode { get; init; }
+
+    public async ValueTask InitializeAsync()
+    {
+        Cluster = await GrainDbCluster.StartStallFreeAsync(
+            new GrainDbClusterOptions
+            {
+                Patience = Hanging.Limit,
+                ConfigureNode = silo =>
+                {
+                    Bank.AddTo(silo);
+                    ConfigureNode?.Invoke(silo);
+                },
+            }
+        );
+        await new SagaClient(Cluster).DefineAsync("pay", Definition);
+    }
+
+    public ValueTask DisposeAsync() => Cluster.DisposeAsync();
+
+    /// <summary>Zero for a key that does not exist.</summary>
+    internal async Task<long> NumberAsync(string key) =>
+        (
+            await Cluster
+                .Service<LocalDatabase>(0)
+                .Keyspace<long>("default")
+                .GetAsync(key, TestContext.Current.CancellationToken)
+        )?.Value
+        ?? 0;
+
+    /// <summary>How often the charge of a saga has committed, and how often its refund.</summary>
+    internal async Task<(long Done, long Undone)> EffectsAsync(string saga) =>
+        (await NumberAsync($"done/{saga}"), await NumberAsync($"undone/{saga}"));
+}
