@@ -17,12 +17,16 @@ statuses() { # curl's arguments: sends all requests at once, and counts each sta
         sort | uniq -c | awk '{ print $1 "x" $2 }' | paste -sd ' '
 }
 order() { statuses -X PUT -H 'Content-Type: application/json' -d "{\"item\":\"apple\",\"quantity\":$1}" "${@:2}"; }
+reserve() { ask -X PUT -H 'Content-Type: application/json' -d "{\"item\":\"pear\",\"quantity\":$1}" "$2" >/dev/null; }
 
-start_database "$root/src/Silo/bin/Debug/net10.0/graindb"
-export ConnectionStrings__graindb="$database;Timeout=60"
+take_port
+shop=(--SiloPort "$port")
+take_port
+shop+=(--GrainDb:HttpPort "$port" --GrainDb:DataDirectory "$scratch/shop" --GrainDb:Timeout 00:01:00)
+export ConnectionStrings__graindb="http://127.0.0.1:$port;Timeout=60"
 
-start_sample shop1 Shop
-start_sample shop2 Shop
+start_sample shop1 Shop "${shop[@]}"
+start_sample shop2 Shop --HasNode false
 one=$(address_of shop1) two=$(address_of shop2)
 expect "a delivery" '{"item":"apple","left":10}' "$(ask -X POST "$one/stock/apple?add=10")"
 start feed curl -sN "$two/stock"
@@ -34,8 +38,24 @@ expect "20 buyers of 7 apples" "7x201 13x409" "$(order 1 "$one/orders/[1-10]" "$
 expect "the page and the order" 2x200 "$(statuses "$one/" "$one/orders/4711")"
 await feed '"left":0}'
 expect "the live stock" "10 7 6 5 4 3 2 1 0" "$(sed -n 's/.*"left":\(.*\)}/\1/p' feed.log | paste -sd ' ')"
-stop shop1
+
+ask -X POST "$two/stock/pear?add=100" >/dev/null
+reserve 20 "$one/reservations/paid"
+reserve 30 "$two/reservations/cancelled"
+await feed '"pear","left":50}'
+kill -KILL "${pids[shop1]}"
+wait "${pids[shop1]}" 2>/dev/null || true
+start_sample shop1 Shop "${shop[@]}"
+[[ $(ask -X POST "$two/reservations/paid/payment") == *'"completed"'* ]] || fail "a paid reservation is not sold"
+expect "its order" '{"item":"pear","quantity":20}' "$(ask "$two/orders/paid")"
+expect "cancelling it" 1x409 "$(statuses -X DELETE "$two/reservations/paid")"
+[[ $(ask -X DELETE "$two/reservations/cancelled") == *'"compensated"'* ]] || fail "a reservation is not cancelled"
+expect "the stock after both" '{"item":"pear","left":81}' "$(ask -X POST "$two/stock/pear?add=1")"
 stop shop2
+stop shop1
+
+start_database "$root/src/Silo/bin/Debug/net10.0/graindb"
+export ConnectionStrings__graindb="$database;Timeout=60"
 
 start_sample limiter1 RateLimiter --Window 01:00:00
 start_sample limiter2 RateLimiter --Window 01:00:00

@@ -1,6 +1,16 @@
+using GrainDb.Server;
 using GrainDb.Shop;
 
 var builder = WebApplication.CreateBuilder(args);
+if (builder.Configuration.GetValue<bool>("HasNode"))
+{
+    builder.UseOrleans(silo =>
+        silo.UseLocalhostClustering(builder.Configuration.GetValue<int>("SiloPort"), gatewayPort: 0)
+            .AddGrainDb(builder.Configuration.GetSection("GrainDb").Bind)
+            .AddReservations()
+    );
+}
+
 builder.Services.AddGrainDbClient("graindb");
 builder.Services.AddSingleton<Store>();
 
@@ -32,5 +42,7 @@ app.MapPut("/orders/{id}", async (Store store, string id, Order order) => order
 app.MapGet("/orders/{id}", async (Store store, string id) =>
     await store.FindAsync(id) is { } order ? Results.Ok(order) : Results.NotFound()
 );
+
+app.MapReservations();
 
 await app.RunAsync();

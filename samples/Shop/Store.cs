@@ -18,8 +18,8 @@ internal enum Placement
 /// <summary>Orders and stock. All state is in the database, so any number of shops can run side by side.</summary>
 internal sealed class Store(GrainDbClient db)
 {
-    private const string OrderPrefix = "shop/orders/";
-    private const string StockPrefix = "shop/stock/";
+    public const string OrderPrefix = "shop/orders/";
+    public const string StockPrefix = "shop/stock/";
 
     private readonly Keyspace<Order> _orders = db.Keyspace<Order>("default");
     private readonly Keyspace<long> _stock = db.Keyspace<long>("default");
