@@ -1,6 +1,7 @@
 using System.Text.Json;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 using GrainDb.Shared;
 using GrainDb.Shared.Values;
 

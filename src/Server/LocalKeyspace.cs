@@ -170,7 +170,7 @@ public sealed partial class LocalKeyspace<T>
     }
 
     /// <summary>The read for new methods.</summary>
-    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    /// <exception cref="Interfaces.Values.ValueFormatException">The value has another type.</exception>
     internal async ValueTask<LocalEntry<T>?> ReadAsync(string key, CancellationToken cancellationToken) =>
         Format.Read(key, await _node.ReadAsync(Name, KeyText.Encode(key), cancellationToken));
 

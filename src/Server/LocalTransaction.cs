@@ -157,7 +157,7 @@ public sealed class LocalTransaction
     }
 
     /// <summary>The read for new methods.</summary>
-    /// <exception cref="ValueFormatException">The value has another type.</exception>
+    /// <exception cref="Interfaces.Values.ValueFormatException">The value has another type.</exception>
     internal Task<LocalEntry<T>?> ReadAsync<T>(LocalKeyspace<T> keyspace, string key) =>
         _calls.ReadAsync(keyspace.Name, key, async () =>
             keyspace.Format.Read(key, await FetchAsync(keyspace.Name, key))

@@ -59,7 +59,7 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
             return received;
         }
 
-        var other = await SendAsync<ValueFormatException>(() =>
+        var other = await SendAsync<Interfaces.Values.ValueFormatException>(() =>
             _numbers.UpdateAsync("text", _ => 1, cancellationToken: Token)
         );
         var refused = await SendAsync<GrainDbException>(() =>

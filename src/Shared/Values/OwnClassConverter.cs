@@ -15,8 +15,6 @@ namespace GrainDb.Shared.Values;
 internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T> declared) : JsonConverter<T>
     where T : class
 {
-    private const string TypeMember = "$type";
-
     private readonly Subclasses _subclasses = new(typeof(T));
     private readonly ConcurrentDictionary<Type, JsonTypeInfo> _named = new();
 
@@ -47,13 +45,14 @@ internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T>
         reader.TokenType == JsonTokenType.StartObject
         && reader.Read()
         && reader.TokenType == JsonTokenType.PropertyName
-        && reader.ValueTextEquals(TypeMember)
+        && reader.ValueTextEquals(Subclasses.TypeMember)
         && reader.Read()
         && reader.TokenType == JsonTokenType.String
             ? reader.GetString()
             : null;
 
-    private static bool HasTypeMember(JsonTypeInfo type) => type.Properties.Any(member => member.Name == TypeMember);
+    private static bool HasTypeMember(JsonTypeInfo type) =>
+        type.Properties.Any(member => member.Name == Subclasses.TypeMember);
 
     private JsonTypeInfo Describe(Type own)
     {
@@ -66,7 +65,7 @@ internal sealed class OwnClassConverter<T>(ReflectedTypes types, JsonTypeInfo<T>
         if (HasTypeMember(type))
             return type;
         var name = Subclasses.NameOf(own);
-        var member = type.CreateJsonPropertyInfo(typeof(string), TypeMember);
+        var member = type.CreateJsonPropertyInfo(typeof(string), Subclasses.TypeMember);
         (member.Get, member.Order) = (_ => name, int.MinValue);
         type.Properties.Insert(0, member);
         return type;

@@ -15,6 +15,9 @@ namespace GrainDb.Shared.Values;
 [RequiresDynamicCode(ValueJson.NeedsReflection)]
 internal static class ReadOnlyMembers
 {
+    /// <summary>How many fields may lie between an object and a collection of its own.</summary>
+    private const int MaxOwnDepth = 3;
+
     /// <summary>Sets the field that a member shows.</summary>
     public static Action<object, object?> SetField(FieldInfo field, JsonPropertyInfo member)
     {
@@ -78,13 +81,19 @@ internal static class ReadOnlyMembers
     private static string ToJson(JsonPropertyInfo member, object? value) =>
         JsonSerializer.Serialize(value, member.PropertyType, member.Options);
 
-    /// <returns>Null if the getter computes its collection.</returns>
+    /// <returns>Null if the getter computes its collection, or chooses one that is static.</returns>
     private static object? FindKept(JsonPropertyInfo member, object target) =>
-        TryGet(member, target, out var first)
-        && TryGet(member, target, out var second)
-        && ReferenceEquals(first, second)
-            ? first
-            : null;
+        TryGet(member, target, out var shown) && shown is not null && Holds(target, shown, MaxOwnDepth) ? shown : null;
+
+    private static bool Holds(object? holder, object collection, int depth) =>
+        ReferenceEquals(holder, collection)
+        || (
+            depth > 0
+            && holder is not (null or IConvertible)
+            && StoredMembers
+                .FieldsOf(holder.GetType())
+                .Any(field => Holds(field.GetValue(holder), collection, depth - 1))
+        );
 
     private static bool TryGet(JsonPropertyInfo member, object target, out object? value)
     {

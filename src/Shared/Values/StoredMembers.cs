@@ -37,6 +37,7 @@ internal sealed class StoredMembers
     public static void Complete(JsonTypeInfo type, bool isTrial)
     {
         var members = new StoredMembers(type);
+        var withoutSetter = type.Properties.Where(member => member.Set is null).ToList();
         foreach (var member in type.Properties)
             members.AddSetter(member);
         foreach (var field in FieldsOf(type.Type).Where(field => field.IsPublic))
@@ -45,13 +46,18 @@ internal sealed class StoredMembers
             members.AddComputed(member, isTrial);
         members.AddConstructor();
         if (!isTrial)
+        {
+            withoutSetter.ForEach(member => ClasslessMembers.Allow(type, member));
             return;
+        }
+
         members.CheckHiddenFields();
         if (members._loss is { } loss)
             type.OnDeserializing = _ => throw new NotSupportedException(loss);
     }
 
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
+    /// <summary>The instance fields of a type and of its base classes.</summary>
+    public static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
         type is null
             ? []
             : type.GetFields(Declared).OrderBy(field => field.MetadataToken).Concat(FieldsOf(type.BaseType));

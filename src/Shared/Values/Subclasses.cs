@@ -12,6 +12,9 @@ namespace GrainDb.Shared.Values;
 [RequiresDynamicCode(ValueJson.NeedsReflection)]
 internal sealed class Subclasses(Type declared)
 {
+    /// <summary>The member of a stored value that names its class.</summary>
+    public const string TypeMember = "$type";
+
     /// <summary>Names of the assemblies that were loaded, or could not be.</summary>
     private static readonly ConcurrentDictionary<string, bool> Tried = new();
 

@@ -107,7 +107,7 @@ public sealed record Throws(Type Type, string Key, string Text) : Expected
 
     /// <summary>For a value of another type, from all methods but those released with another exception.</summary>
     public static Throws ValueFormat(string key, string type) =>
-        new(typeof(Client.ValueFormatException), key, type) { InSilo = typeof(Interfaces.Errors.ValueFormatException) };
+        new(typeof(Client.ValueFormatException), key, type) { InSilo = typeof(Interfaces.Values.ValueFormatException) };
 
     public override async Task CheckAsync(Func<Task<string>> run, Way way, Scope scope)
     {

@@ -143,6 +143,69 @@ public sealed partial class MemberTests(Databases databases)
     }
 
     [Fact]
+    public async Task A_read_does_not_change_a_static_collection_that_a_getter_chooses()
+    {
+        await _db.Keyspace("default")
+            .PutAsync(_key, """{"isAdmin":false,"rights":["all"]}""", cancellationToken: Ending);
+
+        await _db.Keyspace<User>("default").GetAsync(_key, Ending);
+
+        Assert.Equal(["read"], new User().Rights);
+    }
+
+    [Fact]
+    public async Task A_collection_that_a_getter_creates_or_finds_in_a_private_member_is_filled()
+    {
+        var user = new User();
+        user.Notes.Add("note");
+        user.Groups.Add("group");
+
+        var read = await RoundTripAsync(user);
+
+        Assert.Equal(["note", "group"], read.Notes.Concat(read.Groups));
+    }
+
+    [Fact]
+    public async Task A_value_of_the_plain_serializer_opens_although_its_members_name_no_class()
+    {
+        var plain = JsonSerializer.Serialize(new Order().Pay(5), JsonSerializerOptions.Web);
+        await _db.Keyspace("default").PutAsync(_key, plain, cancellationToken: Ending);
+
+        var read = (await _db.Keyspace<Order>("default").GetAsync(_key, Ending))!.Value;
+
+        Assert.Equal((5, 0, new Paid(0)), (read.Total, read.Events.Count, read.Last));
+        Assert.Equal([new Paid(1)], (await RoundTripAsync(read.Pay(1))).Events);
+        Assert.Equal(
+            """{"events":[{"$type":"P","amount":1}],"last":{"$type":"P","amount":1},"total":6}""",
+            (await StoredAsync())
+                .Replace("\\u002B", "+", StringComparison.Ordinal)
+                .Replace($"{typeof(Paid)}", "P", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task A_member_that_names_an_unknown_class_is_not_skipped()
+    {
+        await _db.Keyspace("default")
+            .PutAsync(_key, """{"events":[{"$type":"Shop.Refunded"}]}""", cancellationToken: Ending);
+
+        await Assert.ThrowsAsync<NotSupportedException>(() => _db.Keyspace<Order>("default").GetAsync(_key, Ending));
+    }
+
+    [Fact]
+    public void The_errors_of_the_silo_make_no_further_name_of_the_client_ambiguous()
+    {
+        var silo = typeof(Interfaces.Errors.GrainDbException);
+        var names = silo
+            .Assembly.ExportedTypes.Where(type => type.Namespace == silo.Namespace)
+            .Select(type => type.Name);
+
+        var both = typeof(GrainDbClient).Assembly.ExportedTypes.Select(type => type.Name).Intersect(names);
+
+        Assert.Equal(["GrainDbException", "Outcome"], both.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task A_hierarchy_with_attributes_keeps_its_own_names_and_refuses_a_class_that_it_lacks()
     {
         Assert.Equal(new Circle(2), await RoundTripAsync<Figure>(new Circle(2)));
@@ -237,6 +300,46 @@ public sealed partial class MemberTests(Databases databases)
         public List<string> Defaults => Shared;
 
         public IReadOnlyList<string> Chosen { get; } = Shared;
+    }
+
+    public sealed class User
+    {
+        private static readonly List<string> OfAdmins = ["all"];
+        private static readonly List<string> OfOthers = ["read"];
+        private readonly Lazy<List<string>> _groups = new();
+
+        public bool IsAdmin { get; set; }
+
+        public IReadOnlyList<string> Rights => IsAdmin ? OfAdmins : OfOthers;
+
+        public List<string> Notes => field ??= [];
+
+        public List<string> Groups => _groups.Value;
+    }
+
+    public abstract record Happened;
+
+    public sealed record Paid(int Amount) : Happened;
+
+    public sealed class Order
+    {
+        private readonly List<Happened> _events = [];
+
+        public IReadOnlyList<Happened> Events => _events.AsReadOnly();
+
+        public Happened Last { get; private set; } = new Paid(0);
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public Happened? Cancelled { get; }
+
+        public int Total { get; private set; }
+
+        public Order Pay(int amount)
+        {
+            (Last, Total) = (new Paid(amount), Total + amount);
+            _events.Add(Last);
+            return this;
+        }
     }
 
     [JsonDerivedType(typeof(Circle), "circle")]

@@ -1,4 +1,5 @@
-namespace GrainDb.Interfaces.Errors;
+// In a namespace of its own, because released programs import the others beside the client's class of this name.
+namespace GrainDb.Interfaces.Values;
 
 /// <summary>
 /// A stored value is not of the type that the keyspace was opened with. Somebody else wrote it, or the type has
