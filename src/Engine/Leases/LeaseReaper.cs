@@ -14,9 +14,9 @@ internal readonly record struct Reaping(LeaseRows Lease, Timestamp Renewal);
 /// Decides when the leases of one range end. Pure: it gets what the range's leader has read, and the time of that
 /// leader's monotonic clock. Each leadership has a new one.
 /// <para>
-/// A lease is overdue when the reaper has known its last renewal for a whole time to live, in which the range took
-/// renewals throughout. The reaper learns of a renewal only after its commit. So no lease ends early, whatever any wall
-/// clock shows, and a new leader waits one time to live.
+/// A lease is overdue when the range has taken renewals for a whole time to live since the reaper learned of the last
+/// one, which is after its commit. So no lease ends early, whatever any wall clock shows, and a new leader waits one
+/// time to live. After an outage, holders have a grace to find the database again.
 /// </para>
 /// </summary>
 internal sealed class LeaseReaper
@@ -27,6 +27,12 @@ internal sealed class LeaseReaper
     /// </summary>
     public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// The grace after an outage is the time to live, but at most this. Otherwise a node that stands still for a second
+    /// in each hour would never end a lease of an hour.
+    /// </summary>
+    public static readonly TimeSpan LongestGrace = TimeSpan.FromSeconds(10);
+
     /// <summary>How long whoever has ended a lease has for its keys, and the pause after a failure.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
 
@@ -35,7 +41,8 @@ internal sealed class LeaseReaper
 
     private readonly Dictionary<LeaseRows, Known> _leases = [];
     private readonly HashSet<LeaseRows> _running = [];
-    private TimeSpan? _lastLook;
+    private bool _isServing;
+    private TimeSpan _lastLook;
     private TimeSpan _servingSince;
 
     /// <summary>The leases that have rows, also those that have ended.</summary>
@@ -44,8 +51,10 @@ internal sealed class LeaseReaper
     /// <summary>Notes a grant or a renewal. One that is known already changes nothing.</summary>
     public void NoteRenewal(LeaseRows lease, Timestamp version, TimeSpan now)
     {
-        if (!_leases.TryGetValue(lease, out var known) || (!known.HasEnded && version > known.Renewal))
-            _leases[lease] = new(version, lease.TimeToLive, now + lease.TimeToLive);
+        if (_leases.TryGetValue(lease, out var known) && (known.HasEnded || version <= known.Renewal))
+            return;
+        var timeToLive = lease.TimeToLive;
+        _leases[lease] = new(version, Min(timeToLive, LongestGrace), now + timeToLive);
     }
 
     /// <summary>Notes that a lease has ended, and may have keys left.</summary>
@@ -66,7 +75,7 @@ internal sealed class LeaseReaper
     }
 
     /// <summary>Notes that the range takes no renewals at this moment.</summary>
-    public void NoteOutage() => _lastLook = null;
+    public void NoteOutage() => _isServing = false;
 
     /// <summary>Notes that the work of a <see cref="Reaping"/> has stopped. What is left of it is due again.</summary>
     public void NoteStopped(LeaseRows lease, TimeSpan now)
@@ -82,9 +91,9 @@ internal sealed class LeaseReaper
     /// </summary>
     public List<Reaping> Look(TimeSpan now)
     {
-        if (_lastLook is not { } last || now - last > LongestGap)
-            _servingSince = now;
-        _lastLook = now;
+        if ((!_isServing || now - _lastLook > LongestGap) && !LeaseFaults.NoGrace)
+            Resume(now);
+        (_isServing, _lastLook) = (true, now);
         var served = LeaseFaults.NoGrace ? TimeSpan.MaxValue : now - _servingSince;
         List<Reaping> due =
         [
@@ -97,6 +106,16 @@ internal sealed class LeaseReaper
         _running.UnionWith(due.Select(reaping => reaping.Lease));
         return due;
     }
+
+    /// <summary>The time since the last look counts against no lease.</summary>
+    private void Resume(TimeSpan now)
+    {
+        _servingSince = now;
+        foreach (var (lease, known) in _leases.Where(each => !each.Value.HasEnded).ToList())
+            _leases[lease] = known with { Due = Min(known.Due + (now - _lastLook), now + lease.TimeToLive) };
+    }
+
+    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     /// <param name="Renewal">The last renewal; zero if the lease has ended.</param>
     /// <param name="Grace">How long the range must have served without an outage.</param>

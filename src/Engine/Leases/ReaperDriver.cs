@@ -11,7 +11,7 @@ public readonly record struct ReaperRound(int Expired, Failure? Failure);
 
 /// <summary>
 /// Tells a <see cref="LeaseReaper"/> what its range commits, and carries out its decisions. It reads all leases once,
-/// and then only the changes. So its cost follows the renewals, not the number of leases. One round runs at a time.
+/// and then only the changes. One round runs at a time.
 /// </summary>
 /// <param name="keyspace">A keyspace of leases, which has one range.</param>
 /// <param name="leader">That range's leader. The driver ends with it.</param>
