@@ -1,5 +1,4 @@
 using System.Text.Json;
-using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Hosting;
