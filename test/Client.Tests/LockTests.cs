@@ -55,7 +55,10 @@ public sealed class LockTests(ClusterFixture fixture)
             leased.IncrementAsync("unleased", cancellationToken: Ending)
         );
         await Assert.ThrowsAsync<InvalidOperationException>(() =>
-            _db.TransactAsync(txn => txn.PutAsync(leased, "unleased", "1"), cancellationToken: Ending)
+            _db.TransactAsync(
+                txn => txn.PutAsync(leased, "unleased", "1", cancellationToken: Ending),
+                cancellationToken: Ending
+            )
         );
         await Assert.ThrowsAsync<GrainDbException>(() => leased.PutAsync("unleased", "1", Ttl, Ending));
         Assert.Null(await _keys.GetAsync("unleased", Ending));
@@ -208,8 +211,8 @@ public sealed class LockTests(ClusterFixture fixture)
             _db.TransactAsync(
                 txn =>
                 {
-                    _ = txn.CheckHeldAsync(held);
-                    return txn.PutAsync(_keys, "unawaited/data", "1");
+                    _ = txn.CheckHeldAsync(held, Ending);
+                    return txn.PutAsync(_keys, "unawaited/data", "1", cancellationToken: Ending);
                 },
                 Serializable,
                 Ending
@@ -237,7 +240,7 @@ public sealed class LockTests(ClusterFixture fixture)
                 return;
             await _keys.DeleteAsync("lead", Ending);
             if (tokens.Count == 1)
-                await _db.TransactAsync(txn => txn.CheckHeldAsync(held), Serializable, Ending);
+                await _db.TransactAsync(txn => txn.CheckHeldAsync(held, Ending), Serializable, Ending);
             await _db.TransactAsync(new TransactionRequest().CheckHeld(held), Ending);
             await Task.Delay(Timeout.Infinite, lost);
         }
