@@ -139,13 +139,12 @@ internal sealed class SagaCalls(
         return activity;
     }
 
-    private async Task<SagaCallResult> CallAsync(ISagaService service, SagaCall call, CancellationToken stopping)
+    /// <summary>Calls a service, and abandons the call after its timeout or when the activation ends.</summary>
+    public async Task<SagaCallResult> CallAsync(ISagaService service, SagaCall call, CancellationToken stopping)
     {
-        using var timeout = new CancellationTokenSource(call.Timeout, time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
         try
         {
-            return await service.CallAsync(call, ending.Token).WaitAsync(call.Timeout + Grace, time, stopping);
+            return await RunAsync(service, call, stopping).WaitAsync(call.Timeout + Grace, time, stopping);
         }
         catch (Exception exception)
             when (exception is TimeoutException
@@ -163,5 +162,16 @@ internal sealed class SagaCalls(
             SagasLog.ServiceThrew(logger, exception, call.Saga, service.Name, call.Action);
             return new SagaCallResult(SagaCallStatus.Unknown, default, "the service failed; see the node's log");
         }
+    }
+
+    /// <summary>
+    /// The sources of the token live as long as the call. If the saga disposed them when it abandons the call, the
+    /// token might never be cancelled.
+    /// </summary>
+    private async Task<SagaCallResult> RunAsync(ISagaService service, SagaCall call, CancellationToken stopping)
+    {
+        using var timeout = new CancellationTokenSource(call.Timeout, time);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+        return await service.CallAsync(call, ending.Token);
     }
 }

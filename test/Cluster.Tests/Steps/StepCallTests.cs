@@ -93,6 +93,25 @@ public sealed class StepCallTests(BankNodes nodes) : IClassFixture<BankNodes>
     }
 
     [Fact]
+    public async Task The_token_of_an_abandoned_call_is_cancelled()
+    {
+        using var stopping = new CancellationTokenSource();
+        var running = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _bank.Scripts["left"] = run =>
+        {
+            running.TrySetResult(run.Context.CancellationToken);
+            return Task.Delay(Timeout.Infinite, run.Context.CancellationToken);
+        };
+        var calling = nodes.Cluster.Service<SagaCalls>(0).CallAsync(Service(0), Call("left", false), stopping.Token);
+        var token = await running.Task.WaitAsync(Hanging.Limit, Cancellation);
+
+        await stopping.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => calling);
+        Assert.True(token.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task An_external_step_is_not_done_after_its_undo_began()
     {
         var input = JsonElement.Parse("""{"charged":1,"note":""}""");
