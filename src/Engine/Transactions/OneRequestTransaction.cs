@@ -256,8 +256,7 @@ public sealed class OneRequestTransaction
         increments = new long?[made.Length];
         for (var i = 0; i < bases.Length; i++)
         {
-            // With its expiry a delete conflicts if the key expires first, so that "existed" is true at the commit.
-            if (made[i].KeepsExpiry || WriteRules.IsReportedDelete(_request, _request.Writes[i]))
+            if (made[i].KeepsExpiry)
                 made[i] = bases[i].Found
                     ? made[i].Expiring(bases[i].ExpiresAt.GetValueOrDefault(), bases[i].ReadTimestamp)
                     : made[i] with
@@ -286,7 +285,9 @@ public sealed class OneRequestTransaction
         return null;
     }
 
-    /// <summary>Reads the version that a write replaces, with its expiry. Only an increment needs the value.</summary>
+    /// <summary>
+    /// Reads the version that a write replaces. Only an increment needs the value, and a delete needs no expiry.
+    /// </summary>
     private async Task<ReadResult> ReadBaseAsync(
         SharedReads keys,
         TransactWrite write,
@@ -296,7 +297,7 @@ public sealed class OneRequestTransaction
     {
         var purpose = write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value;
         var read = await keys.ReadAsync(write.Keyspace, write.Write.Key, purpose);
-        if (!read.Found || read.ExpiresAt is not null)
+        if (!read.Found || read.ExpiresAt is not null || write.Write.Kind == WriteKind.Delete)
             return read;
         var (routes, missing) = await _context.FindKeyspaceAsync(write.Keyspace, budget.Left, cancellationToken);
         if (routes is null)

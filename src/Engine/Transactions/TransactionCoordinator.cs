@@ -205,7 +205,7 @@ public sealed partial class TransactionCoordinator
 
     /// <summary>
     /// Like <see cref="WriteAsync"/> for a delete, but the result says whether the key exists in the snapshot with the
-    /// transaction's own writes. If the key expires before the commit, that is a conflict.
+    /// transaction's own writes. As after any read, the key may expire before the commit without a conflict.
     /// </summary>
     /// <param name="keyspace">Name of the keyspace.</param>
     /// <param name="delete">The delete, with the user's key.</param>
@@ -221,16 +221,7 @@ public sealed partial class TransactionCoordinator
         ArgumentNullException.ThrowIfNull(delete);
         var budget = _context.Budget(timeout);
         var read = await ReadAsync(keyspace, delete.Key, ReadPurpose.Write, timeout, cancellationToken);
-        var failure = read.Failure
-            ?? await WriteAsync(
-                keyspace,
-                delete with
-                {
-                    ExpiresAt = read.ExpiresAt.GetValueOrDefault(),
-                },
-                budget.Left,
-                cancellationToken
-            );
+        var failure = read.Failure ?? await WriteAsync(keyspace, delete, budget.Left, cancellationToken);
         return failure is null ? new WriteResult { Existed = read.Found } : WriteResult.Failed(failure);
     }
 
