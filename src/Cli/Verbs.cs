@@ -62,15 +62,18 @@ public static class Verbs
         }
 
         await using var help = new StreamWriter(shell.Output, leaveOpen: true);
+        using var signals =
+            timeToStop is not null && parsed.CommandResult.Command is Verb { MustFinish: true }
+                ? new StopSignals(cancellationToken)
+                : null;
         return await parsed.InvokeAsync(
             new()
             {
                 Output = help,
                 Error = shell.Errors,
-                ProcessTerminationTimeout =
-                    timeToStop + ((parsed.CommandResult.Command as Verb)?.ExtraTimeToStop ?? TimeSpan.Zero),
+                ProcessTerminationTimeout = signals is null ? timeToStop : null,
             },
-            cancellationToken
+            signals?.Token ?? cancellationToken
         );
     }
 

@@ -32,8 +32,8 @@ public sealed class LockHandle : IAsyncDisposable
     internal string Version => Token.ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>
-    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the lock
-    /// is free after its ttl.
+    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the
+    /// release is repeated in the background, for at most the ttl.
     /// </summary>
     public ValueTask DisposeAsync() => _held.Lease.DisposeAsync();
 
@@ -42,11 +42,15 @@ public sealed class LockHandle : IAsyncDisposable
 
     internal void NoteLoss() => _held.Lease.Lose();
 
-    /// <summary>Throws unless the key, as a read found it, is this lock.</summary>
-    internal void Require(Entry<Blob>? found)
+    /// <summary>Throws unless the key, as a read of the snapshot found it, is this lock.</summary>
+    internal void Require(Entry<Blob>? found, string snapshot)
     {
         if (found?.Version == Version)
             return;
+        if (TokenOf(snapshot) < Token)
+            throw new InvalidOperationException(
+                "The lock was taken after the transaction's snapshot. Take it before the transaction begins."
+            );
         NoteLoss();
         var detail = $"The lock is no longer held with the token {Token}.";
         throw new GrainDbException(

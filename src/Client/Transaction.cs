@@ -137,8 +137,8 @@ public sealed class Transaction
     }
 
     /// <summary>
-    /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder
-    /// does.
+    /// Checks that a lock is held, in the snapshot and at the commit. So the writes come before everything that a later
+    /// holder does. A transaction without writes checks only its snapshot.
     /// </summary>
     /// <param name="held">The lock.</param>
     /// <param name="cancellationToken">Ends the call.</param>
@@ -146,7 +146,8 @@ public sealed class Transaction
     /// <c>version_mismatch</c>: it is not held. Nothing is committed, and <see cref="LockHandle.Lost"/> is cancelled.
     /// </exception>
     /// <exception cref="InvalidOperationException">
-    /// The transaction's options do not name <see cref="Isolation.Serializable"/>.
+    /// The transaction's options do not name <see cref="Isolation.Serializable"/>, or the lock was taken after
+    /// its snapshot. The lock stays held.
     /// </exception>
     public async Task CheckHeldAsync(LockHandle held, CancellationToken cancellationToken = default)
     {
@@ -163,8 +164,11 @@ public sealed class Transaction
 
         // It counts as a write, so that nothing commits if the delegate catches its failure.
         await _calls.WriteAsync(held.Keyspace.Name, held.Key.ToBase64(), async () =>
-            held.Require(held.Keyspace.ReadEntry(held.Key, await _transport.SendAsync(read, cancellationToken)))
-        );
+        {
+            var answer = await _transport.SendAsync(read, cancellationToken);
+            var snapshot = answer.Header("GrainDb-Read-Timestamp") ?? ReadTimestamp;
+            held.Require(held.Keyspace.ReadEntry(held.Key, answer), snapshot);
+        });
     }
 
     internal static async Task<Transaction> BeginAsync(

@@ -29,8 +29,8 @@ public sealed class LocalLockHandle : IAsyncDisposable
     internal string Keyspace { get; }
 
     /// <summary>
-    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the lock
-    /// is free after its ttl.
+    /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the
+    /// release is repeated in the background, for at most the ttl.
     /// </summary>
     public ValueTask DisposeAsync() => _held.Lease.DisposeAsync();
 
@@ -39,6 +39,10 @@ public sealed class LocalLockHandle : IAsyncDisposable
     {
         if (read.Found && read.Version.Value == (ulong)Token)
             return;
+        if (read.ReadTimestamp.Value < (ulong)Token)
+            throw new InvalidOperationException(
+                "the lock was taken after the transaction's snapshot; take it before the transaction begins"
+            );
         _held.Lease.Lose();
         var failure = Failure.NotApplied(
             ErrorCode.VersionMismatch,

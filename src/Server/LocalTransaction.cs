@@ -82,15 +82,16 @@ public sealed class LocalTransaction
     }
 
     /// <summary>
-    /// Checks that a lock is held, now and at the commit. So the writes come before everything that a later holder
-    /// does.
+    /// Checks that a lock is held, in the snapshot and at the commit. So the writes come before everything that a later
+    /// holder does. A transaction without writes checks only its snapshot.
     /// </summary>
     /// <exception cref="GrainDbException">
     /// <c>VersionMismatch</c>: it is not held. Nothing is committed, and <see cref="LocalLockHandle.Lost"/> is
     /// cancelled.
     /// </exception>
     /// <exception cref="InvalidOperationException">
-    /// The transaction was not begun with <see cref="IsolationLevel.Serializable"/>.
+    /// The transaction was not begun with <see cref="IsolationLevel.Serializable"/>, or the lock was taken after
+    /// its snapshot. The lock stays held.
     /// </exception>
     public async Task CheckHeldAsync(LocalLockHandle held)
     {

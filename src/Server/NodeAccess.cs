@@ -42,8 +42,9 @@ internal sealed class NodeAccess(
 
     public IChangeFeed Changes => services.GetRequiredService<IChangeFeed>();
 
-    public bool HasStopped =>
-        services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.IsCancellationRequested;
+    public CancellationToken Stopped => services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped;
+
+    public bool HasStopped => Stopped.IsCancellationRequested;
 
     public TimeSpan Timeout => timeout;
 

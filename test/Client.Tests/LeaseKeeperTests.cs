@@ -82,6 +82,21 @@ public sealed class LeaseKeeperTests
         Assert.True(lease.Lost.IsCancellationRequested);
     }
 
+    [Fact]
+    public async Task An_end_that_fails_in_an_outage_is_repeated_in_the_background()
+    {
+        _script.Failures = FailureKind.Temporary;
+        var lease = await GrantAsync();
+        await _script.Clock.NextTimerAsync();
+
+        await lease.DisposeAsync().AsTask().WaitAsync(Hanging.Limit, Ending);
+
+        Assert.Equal(Ttl, await _script.Clock.NextTimerAsync());
+        await _script.Clock.PassPauseAsync();
+        await _script.Clock.NextTimerAsync();
+        Assert.Equal(2, _script.Ends);
+    }
+
     private async Task<LeaseKeeper> GrantAsync()
     {
         var lease = await LeaseKeeper.GrantAsync(_script, Ttl, Ending);
@@ -124,6 +139,10 @@ public sealed class LeaseKeeperTests
 
         public TimeSpan GrantTakes { get; set; }
 
+        public CancellationToken Closed => CancellationToken.None;
+
+        public FailureKind Failures { get; set; } = FailureKind.Final;
+
         public int Ends { get; private set; }
 
         public Task<TaskCompletionSource<Renewal>> NextRenewalAsync() =>
@@ -148,6 +167,6 @@ public sealed class LeaseKeeperTests
             throw new IOException("The database is down.");
         }
 
-        public FailureKind Classify(Exception exception) => FailureKind.Final;
+        public FailureKind Classify(Exception exception) => Failures;
     }
 }

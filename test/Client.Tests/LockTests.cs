@@ -343,6 +343,58 @@ public sealed class LockTests(ClusterFixture fixture)
         Assert.Equal(3, wire.Answered.Count(request => request == "GET kv"));
     }
 
+    [Fact]
+    public async Task A_leader_that_releases_its_lock_and_returns_does_not_stand_again()
+    {
+        var terms = 0;
+
+        await _keys.LeadAsync("resign", "me", Ttl, WorkAsync, Ending).WaitAsync(Hanging.Limit, Ending);
+
+        Assert.Equal(2, terms);
+
+        async Task WorkAsync(LockHandle held, CancellationToken lost)
+        {
+            Assert.InRange(++terms, 1, 2);
+            if (terms == 1)
+                held.NoteLoss(); // a release after a loss is still a loss
+            await held.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task A_lease_is_lost_as_soon_as_its_client_is_disposed()
+    {
+        Lease lease;
+        using (var other = new GrainDbClient(Connect(new Wire())))
+            lease = await other.GrantLeaseAsync(Ttl, Ending);
+
+        Assert.True(lease.Lost.IsCancellationRequested);
+        await lease.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task The_check_of_a_lock_that_is_newer_than_the_snapshot_throws_and_keeps_the_lock()
+    {
+        LockHandle? held = null;
+
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _db.TransactAsync(
+                async txn =>
+                {
+                    await txn.GetAsync(_keys, "newer", cancellationToken: Ending);
+                    held ??= await _keys.LockAsync("newer", "me", Ttl, Ending);
+                    await txn.CheckHeldAsync(held, Ending);
+                },
+                Serializable,
+                Ending
+            )
+        );
+
+        Assert.Contains("after the transaction's snapshot", refused.Message, StringComparison.Ordinal);
+        Assert.False(held!.Lost.IsCancellationRequested);
+        await held.DisposeAsync();
+    }
+
     private static async Task<Entry<T>?> NextAsync<T>(IAsyncEnumerator<Entry<T>?> leaders)
     {
         Assert.True(await leaders.MoveNextAsync().AsTask().WaitAsync(Hanging.Limit, Ending));

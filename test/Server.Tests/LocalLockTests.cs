@@ -82,6 +82,29 @@ public sealed class LocalLockTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task The_check_of_a_lock_that_is_newer_than_the_snapshot_throws_and_keeps_the_lock()
+    {
+        LocalLockHandle? held = null;
+
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            silo.Db.TransactAsync(
+                async txn =>
+                {
+                    await txn.GetAsync(_keys, "newer");
+                    held ??= await _keys.LockAsync("newer", "me", Ttl, Token);
+                    await txn.CheckHeldAsync(held);
+                },
+                IsolationLevel.Serializable,
+                Token
+            )
+        );
+
+        Assert.Contains("after the transaction's snapshot", refused.Message, StringComparison.Ordinal);
+        Assert.False(held!.Lost.IsCancellationRequested);
+        await held.DisposeAsync();
+    }
+
+    [Fact]
     public async Task A_leader_whose_lock_goes_after_the_check_commits_nothing_and_stands_again()
     {
         var terms = 0;

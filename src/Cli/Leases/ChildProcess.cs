@@ -5,15 +5,33 @@ using GrainDb.Cli.Running;
 
 namespace GrainDb.Cli.Leases;
 
+/// <summary>How a process is told to end.</summary>
+internal enum StopRequest
+{
+    Terminate,
+    Kill,
+}
+
 /// <summary>A command that runs on the streams of this process.</summary>
 internal sealed class ChildProcess : IDisposable
 {
     private const int Sigterm = 15;
+    private const int NotPermitted = 1;
+
+    /// <summary>Only a parent is told when a process ends, so the other descendants are polled.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Process _process;
+    private readonly Func<int, StopRequest, bool> _trySend;
 
-    public ChildProcess(string program, IEnumerable<string> arguments, (string Name, string Value) variable)
+    public ChildProcess(
+        string program,
+        IEnumerable<string> arguments,
+        (string Name, string Value) variable,
+        Func<int, StopRequest, bool> trySend
+    )
     {
+        _trySend = trySend;
         var start = new ProcessStartInfo(program, arguments) { Environment = { [variable.Name] = variable.Value } };
         try
         {
@@ -53,23 +71,64 @@ internal sealed class ChildProcess : IDisposable
     public async Task WaitAsync(CancellationToken cancellationToken) =>
         await _process.WaitForExitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Sends SIGTERM. Windows has none, but its console has sent Ctrl+C to the command too.</summary>
-    /// <returns>False if it has ended.</returns>
-    public bool AskToStop() =>
-        !_process.HasExited && (OperatingSystem.IsWindows() || SendSignal(_process.Id, Sigterm) == 0);
-
-    /// <summary>Kills it with its descendants, unless it has ended, and returns its exit code.</summary>
-    public async Task<int> EndAsync()
+    /// <summary>Ends it with its descendants, unless it has ended. Returns its exit code when none runs.</summary>
+    /// <param name="timeToStop">How long they have between SIGTERM and being killed.</param>
+    /// <param name="report">Is told of each process that cannot be signalled.</param>
+    /// <param name="killNow">Cuts their time short.</param>
+    public async Task<int> EndAsync(TimeSpan timeToStop, Action<string> report, CancellationToken killNow)
     {
-        if (!_process.HasExited)
-            _process.Kill(entireProcessTree: true);
-        await _process.WaitForExitAsync(CancellationToken.None);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(killNow);
+        late.CancelAfter(timeToStop);
+        var tree = new ProcessTree();
+        var sent = new HashSet<(int Id, string StartedAt, StopRequest Request)>();
+        var reported = new HashSet<int>();
+        while (tree.Refresh(_process.HasExited ? null : _process.Id) is { Count: > 0 } running)
+        {
+            var request = late.IsCancellationRequested ? StopRequest.Kill : StopRequest.Terminate;
+            foreach (var (id, parent, startedAt) in running.Values)
+            {
+                // While a parent runs, it decides how its children stop.
+                if (request == StopRequest.Terminate && running.ContainsKey(parent))
+                    continue;
+                if (sent.Add((id, startedAt, request)) && !_trySend(id, request) && reported.Add(id))
+                    report($"Process {id} of the command cannot be signalled. The lock is not released until it ends.");
+            }
+
+            await Task.Delay(PollInterval, request == StopRequest.Kill ? CancellationToken.None : late.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         return _process.ExitCode;
+    }
+
+    /// <summary>Windows has no SIGTERM, but its console has sent Ctrl+C to the command too.</summary>
+    /// <returns>False if the system refuses, as for a process of another user.</returns>
+    public static bool TrySend(int id, StopRequest request)
+    {
+        if (request == StopRequest.Terminate)
+            return OperatingSystem.IsWindows()
+                || SendSignal(id, Sigterm) == 0
+                || Marshal.GetLastPInvokeError() != NotPermitted;
+        try
+        {
+            using var process = Process.GetProcessById(id);
+            process.Kill(entireProcessTree: true);
+            return true;
+        }
+        catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
+        {
+            // It has ended.
+            return true;
+        }
+        catch (Exception exception) when (exception is Win32Exception or AggregateException)
+        {
+            return false;
+        }
     }
 
     public void Dispose() => _process.Dispose();
 
-    [DllImport("libc", EntryPoint = "kill")]
+    [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int SendSignal(int process, int signal);
 }

@@ -10,7 +10,7 @@ internal sealed class LockVerb : KeyspaceVerb
 {
     private const string FenceVariable = "GRAINDB_FENCE";
 
-    /// <summary>How long the command has to end after Ctrl+C or SIGTERM. It keeps the lock meanwhile.</summary>
+    /// <summary>How long the command has to end after a signal to stop. It keeps the lock meanwhile.</summary>
     private static readonly TimeSpan CommandStopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Argument<string> _key = new("KEY") { Description = "The key of the lock." };
@@ -42,7 +42,7 @@ internal sealed class LockVerb : KeyspaceVerb
         Add(_noWait);
     }
 
-    public override TimeSpan ExtraTimeToStop => CommandStopTimeout;
+    public override bool MustFinish => true;
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
@@ -59,22 +59,28 @@ internal sealed class LockVerb : KeyspaceVerb
         using var child = new ChildProcess(
             program,
             words[1..],
-            (FenceVariable, held.Token.ToString(CultureInfo.InvariantCulture))
+            (FenceVariable, held.Token.ToString(CultureInfo.InvariantCulture)),
+            ChildProcess.TrySend
         );
         using (var interrupted = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, cancellationToken))
             await child.WaitAsync(interrupted.Token);
 
         // After a loss it gets no time to stop, because the next holder may already run.
-        if (!held.Lost.IsCancellationRequested && child.AskToStop())
-        {
-            using var late = CancellationTokenSource.CreateLinkedTokenSource(held.Lost);
-            late.CancelAfter(CommandStopTimeout);
-            await child.WaitAsync(late.Token);
-        }
-
-        var exitCode = await child.EndAsync();
+        var exitCode = await child.EndAsync(CommandStopTimeout, Report, held.Lost);
         cancellationToken.ThrowIfCancellationRequested();
         return held.Lost.IsCancellationRequested ? throw Lost("while the command ran") : exitCode;
+
+        void Report(string text)
+        {
+            try
+            {
+                context.Output.Note(text);
+            }
+            catch (IOException)
+            {
+                // After SIGHUP the terminal can be gone. That must not release the lock.
+            }
+        }
 
         VerbException Lost(string when) =>
             new($"The lock '{Shown.Key(key.Bytes)}' was lost {when}.", ExitCode.OutcomeUnknown);

@@ -14,8 +14,8 @@ internal abstract class Verb(string name, string description) : Command(name, de
     /// <summary>EPIPE, on Linux and macOS.</summary>
     private const int BrokenPipe = 32;
 
-    /// <summary>How much longer than other verbs it may clean up after Ctrl+C.</summary>
-    public virtual TimeSpan ExtraTimeToStop => TimeSpan.Zero;
+    /// <summary>Whether SIGHUP and SIGQUIT cancel it like Ctrl+C, and it may then take any time to clean up.</summary>
+    public virtual bool MustFinish => false;
 
     /// <summary>
     /// The time limit of a request without <c>--timeout</c>. Long work should outlast a slow failover.

@@ -15,6 +15,8 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
 
     public TimeProvider Time => transport.Time;
 
+    public CancellationToken Closed => transport.Disposed;
+
     public static Call Grant(TimeSpan ttl) =>
         Call.Write(
                 HttpMethod.Post,

@@ -8,6 +8,8 @@ internal sealed class NodeLeaseCalls(NodeAccess node) : ILeaseCalls
 {
     public TimeProvider Time => TimeProvider.System;
 
+    public CancellationToken Closed => node.Stopped;
+
     public async Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken)
     {
         var result = await node.RunAsync(

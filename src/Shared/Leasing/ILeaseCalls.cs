@@ -7,6 +7,9 @@ internal interface ILeaseCalls
 {
     TimeProvider Time { get; }
 
+    /// <summary>Cancelled when no call can reach the database any more.</summary>
+    CancellationToken Closed { get; }
+
     /// <summary>Returns the id of a new lease, or throws.</summary>
     Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken);
 

@@ -15,6 +15,9 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lazy<Task> _ending;
     private readonly ITimer _deadline;
+    private readonly CancellationToken _closed;
+    private readonly CancellationTokenRegistration _closing;
+    private volatile bool _wasReleased;
 
     /// <summary>When the last acknowledged renewal, or the grant, was sent.</summary>
     private long _sentAt;
@@ -23,6 +26,8 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     {
         (_calls, Id, Ttl, _sentAt) = (calls, id, ttl, sentAt);
         _ending = new(EndAsync);
+        _closed = calls.Closed;
+        _closing = _closed.UnsafeRegister(_ => Lose(), state: null);
 
         // The renewals outlive the caller's span and request context, and must not wait for a busy grain.
         using (ExecutionContext.SuppressFlow())
@@ -46,6 +51,9 @@ internal sealed class LeaseKeeper : IAsyncDisposable
             return _lost.Token;
         }
     }
+
+    /// <summary>Like <see cref="Lost"/>, but false if its holder disposed it before any loss.</summary>
+    public bool WasLost => Lost.IsCancellationRequested && !_wasReleased;
 
     /// <summary>The last tenth is for clocks that run at different rates, and for the holder to stop.</summary>
     private TimeSpan TrustedFor => Ttl * 0.9;
@@ -72,7 +80,7 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     /// <summary>Cancels <see cref="Lost"/>. Its callbacks run in the thread pool, where they delay nothing.</summary>
     public void Lose() => _ = _lost.CancelAsync();
 
-    /// <summary>Ends the lease. It never throws.</summary>
+    /// <summary>Ends the lease. It never throws, and repeats a temporary failure in the background.</summary>
     public ValueTask DisposeAsync() => new(_ending.Value);
 
     private static TimeSpan RenewalInterval(TimeSpan ttl) => ttl / 3;
@@ -85,7 +93,8 @@ internal sealed class LeaseKeeper : IAsyncDisposable
 
     private async Task KeepAsync()
     {
-        var (time, disposed) = (_calls.Time, _disposed.Token);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token, _closed);
+        var (time, disposed) = (_calls.Time, ending.Token);
         try
         {
             for (var failures = 0; ; )
@@ -115,22 +124,50 @@ internal sealed class LeaseKeeper : IAsyncDisposable
         finally
         {
             Lose();
+            await _closing.DisposeAsync();
             await _deadline.DisposeAsync();
         }
     }
 
     private async Task EndAsync()
     {
+        _wasReleased = !Lost.IsCancellationRequested;
         Lose();
         await _disposed.CancelAsync();
-        using var pointless = new CancellationTokenSource(Ttl, _calls.Time);
+
+        // The holder waits for the first attempt only. The others must not wait for its grain.
+        var attempted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = Task.Run(() => EndThroughOutagesAsync(attempted), CancellationToken.None);
+        await attempted.Task;
+    }
+
+    private async Task EndThroughOutagesAsync(TaskCompletionSource attempted)
+    {
         try
         {
-            await _calls.EndAsync(Id, pointless.Token);
+            using var expired = new CancellationTokenSource(Ttl, _calls.Time);
+            using var pointless = CancellationTokenSource.CreateLinkedTokenSource(expired.Token, _closed);
+            for (var failures = 0; ; failures++)
+            {
+                try
+                {
+                    await _calls.EndAsync(Id, pointless.Token);
+                    return;
+                }
+                catch (Exception exception) when (_calls.Classify(exception) == FailureKind.Temporary)
+                {
+                    attempted.TrySetResult();
+                    await Task.Delay(Backoff.After(failures), _calls.Time, pointless.Token);
+                }
+            }
         }
         catch (Exception)
         {
             // Nobody renews it any more, so the database ends it after its ttl.
+        }
+        finally
+        {
+            attempted.TrySetResult();
         }
     }
 }

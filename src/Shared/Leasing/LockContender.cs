@@ -61,7 +61,7 @@ internal sealed class LockContender(
         }
     }
 
-    /// <summary>Runs the work whenever it has the lock, until the work ends while the lock is held.</summary>
+    /// <summary>Runs the work whenever it has the lock, until the work ends without having lost it.</summary>
     public async Task LeadAsync(Func<HeldLock, CancellationToken, Task> work, CancellationToken cancellationToken)
     {
         while (true)
@@ -73,13 +73,13 @@ internal sealed class LockContender(
             {
                 await work(held, ending.Token);
             }
-            catch (Exception exception) when (lease.Lost.IsCancellationRequested && FollowsFromLoss(exception))
+            catch (Exception exception) when (lease.WasLost && FollowsFromLoss(exception))
             {
                 // The work has ended as it should.
             }
 
             cancellationToken.ThrowIfCancellationRequested();
-            if (!lease.Lost.IsCancellationRequested)
+            if (!lease.WasLost)
                 return;
         }
     }

@@ -46,6 +46,23 @@ public sealed class LockVerbTests
         Assert.Null(await db.Keyspace("default").GetAsync("lock", Ending));
     }
 
+    [LongFact]
+    public async Task SIGHUP_and_SIGQUIT_stop_the_command_as_SIGTERM_does()
+    {
+        await using var cluster = await FaultCluster.StartEmptyAsync(1, new LoopbackNetwork(), null, Ending);
+        using var db = new GrainDbClient($"{cluster.Nodes[0].Url};Timeout=60");
+
+        foreach (var signal in (string[])["HUP", "QUIT"])
+        {
+            var script = $"sleep 600 & trap 'echo stopped' TERM; {SayReady}; kill -{signal} $PPID; wait";
+            await using var verb = await StartAsync(cluster, db, "1h", script);
+
+            Assert.Equal(130, await verb.ExitAsync(Ending));
+            Assert.Equal("stopped\n", verb.Output);
+            Assert.Null(await db.Keyspace("default").GetAsync("lock", Ending));
+        }
+    }
+
     private static async Task<GrainDbProcess> StartAsync(
         FaultCluster cluster,
         GrainDbClient db,
