@@ -3,6 +3,8 @@ using GrainDb.Server.Steps;
 
 namespace GrainDb.Server;
 
+#pragma warning disable RS0022 // StepHandler has no protected member that a derived class could reach.
+
 /// <summary>
 /// A step whose effect is in a grain or another system. Like an HTTP service it is called <b>at least once</b>. Pass
 /// <see cref="StepContext.IdempotencyKey"/> on, so that the receiver makes one effect of all calls.

@@ -3,6 +3,8 @@ using GrainDb.Server.Steps;
 
 namespace GrainDb.Server;
 
+#pragma warning disable RS0022 // StepHandler has no protected member that a derived class could reach.
+
 /// <summary>
 /// A step whose effect is in GrainDb. The node commits its writes together with a record of the step, in one
 /// serializable transaction, so the step has <b>exactly one effect</b>. The methods can run any number of times, also

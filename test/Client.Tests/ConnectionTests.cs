@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
 using GrainDb.Client.Http;
 using Microsoft.Extensions.Time.Testing;
 

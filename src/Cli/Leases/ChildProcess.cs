@@ -60,7 +60,7 @@ internal sealed class ChildProcess : IDisposable
         foreach (var folder in folders)
         {
             var path = Path.GetFullPath(Path.Combine(folder, name));
-            if (File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0)
+            if (File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != UnixFileMode.None)
                 return path;
         }
 

@@ -9,6 +9,7 @@ namespace GrainDb.Shared.Values;
 /// twice <c>_total</c>.
 /// </summary>
 [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
+[RequiresDynamicCode(ValueJson.NeedsReflection)]
 internal static class Getters
 {
     private const byte Nop = 0x00;

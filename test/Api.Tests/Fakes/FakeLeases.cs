@@ -1,4 +1,3 @@
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Transactions;

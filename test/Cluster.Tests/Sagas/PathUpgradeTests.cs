@@ -3,7 +3,6 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Sagas;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Cluster.Tests.Sagas;
