@@ -98,14 +98,14 @@ internal sealed class IntervalsApi(IKeyValueStore store, ITransactionStore trans
         TransactionRequest.RefuseConsistency(context.Request.Headers);
         var request = Read(context, write: true, DeleteParameters);
         var query = ReadInterval(request, Timestamp.Zero);
+        var caller = Caller.Of(context);
+        caller?.Require(request.Keyspace, query);
+        caller?.Require(request.Keyspace, query.Start.Span, write: true);
         RangeDeletion.RefuseMistakes(
             query,
             hasEmptyEnd: request.Query.Bytes("end", "end64") is [],
             all: request.Query.Flag(AllParameter) ? null : $"send {AllParameter}=true (KeyRange.All in C#)"
         );
-        var caller = Caller.Of(context);
-        caller?.Require(request.Keyspace, query);
-        caller?.Require(request.Keyspace, query.Start.Span, write: true);
 
         // Each step reads the present, so a long deletion does not outlive the retention.
         var hash = ScanCursor.Hash($"delete/{request.Keyspace}", query);

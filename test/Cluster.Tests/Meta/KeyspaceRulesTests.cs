@@ -106,7 +106,7 @@ public sealed class KeyspaceRulesTests
         Assert.Equal(ErrorCode.InvalidRequest, refused.Failure.Code);
         Assert.Equal(
             "replicationFactor 4: region local has 3 active nodes, and each replica needs one of its own",
-            refused.Message
+            refused.Detail
         );
     }
 }
