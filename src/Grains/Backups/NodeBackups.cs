@@ -114,7 +114,7 @@ internal sealed class NodeBackups(
             }
             catch (GrainDbException exception)
             {
-                problems.Add(exception.Message);
+                problems.Add(exception.Detail);
             }
         }
 
