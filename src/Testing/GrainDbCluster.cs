@@ -289,7 +289,10 @@ public sealed class GrainDbCluster : IAsyncDisposable
             if (_plan.ServesHttp)
                 node.Server = await NodeHttp.StartAsync(node, limit.Token);
         }
-        catch (OperationCanceledException exception) when (limit.IsCancellationRequested)
+        catch (Exception exception)
+            when (limit.IsCancellationRequested
+                && exception is OperationCanceledException or OrleansLifecycleCanceledException
+            )
         {
             throw new TimeoutException($"{node} has not started after {_plan.Patience}{WhatNodesSaid()}", exception);
         }
