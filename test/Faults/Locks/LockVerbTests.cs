@@ -70,7 +70,9 @@ public sealed class LockVerbTests
         string script
     )
     {
-        var verb = GrainDbProcess.Start(
+        // A shell's background job ignores SIGQUIT, nohup ignores SIGHUP, and the verb would inherit that.
+        var verb = GrainDbProcess.StartThrough(
+            ["env", "--default-signal=HUP,QUIT", GrainDbProcess.Binary],
             AppContext.BaseDirectory,
             new Dictionary<string, string> { ["GRAINDB_ENDPOINT"] = cluster.Nodes[0].Url },
             ["lock", "lock", "--ttl", ttl, "--", "sh", "-c", script, GrainDbProcess.Binary]
