@@ -32,6 +32,7 @@ public interface ITransactionGrain : IGrainWithStringKey
     Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout);
 
     /// <summary>Buffers a delete, and tells whether the key exists. Earlier versions lack this method.</summary>
+    /// <remarks>The node's grain implements it. The body only lets released implementations compile and load.</remarks>
     [Alias("delete")]
     Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
         throw new NotSupportedException();
