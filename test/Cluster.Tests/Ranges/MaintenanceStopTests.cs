@@ -36,8 +36,12 @@ public sealed class MaintenanceStopTests
         foreach (var follower in range.Order[1..])
             range.Host(follower).Freeze(range.Id, Timeout.InfiniteTimeSpan);
         using var stopping = new CancellationTokenSource();
+        var retention = range.LeaderOn(first)!.Retention;
+        var before = retention.LastCollected;
 
+        // A round that is stopped between two ranges ends without an exception, so it must have reached this one.
         var round = cluster.Service<RangeMaintenance>(first).CollectGarbageAsync(stopping.Token);
+        await cluster.UntilAsync(() => Task.FromResult(retention.LastCollected != before));
         await stopping.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => round.WaitAsync(Hanging.Limit, Token));
