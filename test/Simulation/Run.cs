@@ -87,7 +87,7 @@ internal static class Run
         var historian =
             (options.Histories ?? world.NewRandom("histories").Next(3) == 0) ? new HistoryReader(cluster) : null;
         var troubles = new Troublemaker(cluster);
-        _ = new ScriptRunner(cluster);
+        var runner = new ScriptRunner(cluster);
         cluster.Splitter = new Splitter(cluster, troubles);
         cluster.Rebalancer = new Rebalancer(cluster, troubles);
         cluster.Readers = profile.HasRegions ? new ReaderKeeper(cluster) : null;
@@ -97,6 +97,8 @@ internal static class Run
                 cluster.AreThingsBreaking
             );
         world.RunUntil(() => false, profile.Duration);
+        if (runner.NeedsUntil > world.Elapsed)
+            world.RunUntil(() => false, runner.NeedsUntil - world.Elapsed);
         troubles.Mend();
         var intentsWithin = IntentsWithin + profile.TransferAllowance + profile.SettlingAllowance;
         var restWithin = RestWithin + profile.TransferAllowance;

@@ -13,6 +13,9 @@ internal sealed partial class ScriptRunner
     /// <summary>For elections, for loading states, and for the records after the snapshot.</summary>
     private static readonly TimeSpan BesideTransfer = TimeSpan.FromSeconds(5);
 
+    /// <summary>Nothing may be mended before this time. It depends on how large the snapshot has become.</summary>
+    public TimeSpan NeedsUntil { get; private set; }
+
     private async Task LongCatchUpAsync()
     {
         while (!_director.IsEveryVoterSound)
@@ -55,8 +58,7 @@ internal sealed partial class ScriptRunner
         var transfer = TransferFrom(whole);
         var since = _cluster.World.Elapsed;
         var limit = (transfer * (1 + (2 * Profile.MaxDrift))) + BesideTransfer;
-        if (since + limit > _cluster.Profile.Duration)
-            _cluster.World.Fail($"the course has no time for a transfer of {transfer.TotalSeconds:0.0} s");
+        NeedsUntil = since + limit;
         if (_random.Next(2) == 0)
             _cluster.World.Schedule(transfer * _random.NextDouble(), owner: null, () => _director.Place(whole.Name));
         while (!(_director.Serving?.Replica.AppliedLsn >= last && behind.NewestOf(_range)!.Replica.Log.LastLsn >= last))
