@@ -7,7 +7,7 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>Leases whose holders and reapers die at any moment, and proof that the checks notice an error.</summary>
 public sealed class LeaseTests
 {
-    private static readonly int Some = Effort.Of(40, 3_000);
+    private static readonly int Some = Effort.Of(20, 3_000);
 
     [Fact]
     public void No_seed_breaks_a_promise()

@@ -77,7 +77,7 @@ public sealed class ApplicationTests
         Assert.Empty(_losses);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_is_declared_dead_tells_the_application()
     {
         await using var cluster = await GrainDbCluster.StartAsync(new() { Nodes = 1, ConfigureNode = AddApplication });

@@ -93,7 +93,7 @@ public sealed class DisturbedLeaseTests
         await cluster.UntilGoneAsync(us, "west/k");
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_restore_of_everything_brings_keys_back_with_their_lease()
     {
         using var backups = new TestDirectory();

@@ -33,7 +33,7 @@ public sealed class PathUpgradeTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         Assert.Equal("""{"sku":null}""", await FinishAsync("wild"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Indexes_count_for_sagas_that_start_once_all_nodes_know_them()
     {
         await StoreAsEarlierAsync("stored", Indexed);

@@ -22,7 +22,7 @@ public sealed class StepDeploymentTests
 
     private Action<ISiloBuilder> _version = new Bank().AddTo;
 
-    [Fact]
+    [LongFact]
     public async Task A_silo_that_lacks_a_step_or_its_service_names_it_and_the_saga_waits_for_the_next_version()
     {
         await using var cluster = await StartAsync();

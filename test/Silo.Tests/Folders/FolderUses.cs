@@ -10,42 +10,56 @@ namespace GrainDb.Silo.Tests.Folders;
 /// </summary>
 internal sealed class FolderUses
 {
+    private const string Root = ".";
+
+    /// <summary>Shared by all projects, so that each file is read once.</summary>
+    private static readonly PortableExecutableReference[] Assemblies =
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+            .Split(Path.PathSeparator)
+            .Select(path => MetadataReference.CreateFromFile(path)),
+    ];
+
     private readonly SortedDictionary<string, SortedDictionary<string, string>> _uses = new(StringComparer.Ordinal);
 
     /// <param name="assembly">Name of the project's assembly, whose internal types others may show it.</param>
     /// <param name="files">Source by path, relative to the project.</param>
     public FolderUses(string assembly, IEnumerable<(string Path, string Text)> files)
     {
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
-            .Split(Path.PathSeparator)
-            .Where(path => Path.GetFileNameWithoutExtension(path) != assembly)
-            .Select(path => MetadataReference.CreateFromFile(path));
         var compilation = CSharpCompilation.Create(
             assembly,
             files.Select(file => CSharpSyntaxTree.ParseText(file.Text, path: file.Path)),
-            references,
+            Assemblies.Where(reference => Path.GetFileNameWithoutExtension(reference.FilePath) != assembly),
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true)
         );
-        // To ask the compiler about every name would take twice as long.
-        var declared = compilation
-            .SyntaxTrees.SelectMany(tree => tree.GetRoot().DescendantNodes())
-            .Select(NameForOthers)
-            .ToHashSet(StringComparer.Ordinal);
+        Folders = [.. compilation.SyntaxTrees.Select(FolderOf).Except([Root, "obj"], StringComparer.Ordinal)];
+        var declarations = compilation
+            .SyntaxTrees.SelectMany(tree => tree.GetRoot().DescendantNodes(HasDeclarations))
+            .ToLookup(NameForOthers, StringComparer.Ordinal);
         foreach (var tree in compilation.SyntaxTrees)
         {
-            var model = compilation.GetSemanticModel(tree);
-            foreach (
-                var name in tree.GetRoot()
-                    .DescendantNodes()
-                    .OfType<SimpleNameSyntax>()
-                    .Where(name => declared.Contains(name.Identifier.Text))
-            )
-                Add(tree.FilePath, model.GetSymbolInfo(name));
+            var (from, model) = (FolderOf(tree), compilation.GetSemanticModel(tree));
+            foreach (var name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>())
+            {
+                // To answer, the compiler binds a whole method. So ask only for names that can show a new use.
+                if (declarations[name.Identifier.Text].Any(node => IsNew(from, node) && CanName(name, node)))
+                    Add(tree, model.GetSymbolInfo(name));
+            }
         }
     }
 
+    /// <summary>The folders that have source.</summary>
+    public IReadOnlyList<string> Folders { get; }
+
+    /// <summary>Each folder with each other one that it uses.</summary>
+    public IEnumerable<(string From, string To)> Pairs =>
+        _uses.SelectMany(from => from.Value.Keys.Select(to => (from.Key, to)));
+
     /// <summary>Every use: one example for each pair of folders.</summary>
-    public IEnumerable<string> All => _uses.SelectMany(from => from.Value.Select(to => Describe(from.Key, to.Key)));
+    public IEnumerable<string> All => Pairs.Select(use => Describe(use.From, use.To));
+
+    /// <summary>The example for one of the <see cref="Pairs"/>.</summary>
+    public string Describe(string from, string to) => $"{from} -> {to}: {_uses[from][to]}";
 
     /// <summary>A shortest cycle, one line for each of its uses; empty when there is none.</summary>
     public IReadOnlyList<string> FindCycle() =>
@@ -64,10 +78,29 @@ internal sealed class FolderUses
             _ => null,
         };
 
-    private static string FolderOf(string path) =>
-        path.Contains('/', StringComparison.Ordinal) ? path[..path.IndexOf('/', StringComparison.Ordinal)] : ".";
+    /// <summary>Others reach a nested type only through the type around it, so that is the use that counts.</summary>
+    private static bool HasDeclarations(SyntaxNode node) =>
+        node is CompilationUnitSyntax or BaseNamespaceDeclarationSyntax
+        || (node is ClassDeclarationSyntax type && type.Modifiers.Any(SyntaxKind.StaticKeyword));
 
-    private void Add(string path, SymbolInfo info)
+    private static string FolderOf(SyntaxTree tree) => tree.FilePath.Split('/') is [var folder, _, ..] ? folder : Root;
+
+    /// <summary>An extension method is named after a dot. A type is not, unless that follows its namespace.</summary>
+    private static bool CanName(SimpleNameSyntax name, SyntaxNode declaration)
+    {
+        if (name.Parent is not MemberAccessExpressionSyntax access || access.Name != name)
+            return declaration is not MethodDeclarationSyntax || name.Parent is MemberBindingExpressionSyntax;
+        return declaration is MethodDeclarationSyntax
+            || declaration.Parent is not BaseNamespaceDeclarationSyntax space
+            || space.Name.GetLastToken().Text == access.Expression.GetLastToken().Text;
+    }
+
+    private bool IsNew(string from, SyntaxNode declaration) =>
+        FolderOf(declaration.SyntaxTree) is var to
+        && to != from
+        && !(_uses.TryGetValue(from, out var used) && used.ContainsKey(to));
+
+    private void Add(SyntaxTree user, SymbolInfo info)
     {
         var symbol = info.Symbol ?? info.CandidateSymbols.FirstOrDefault();
         if (
@@ -75,15 +108,13 @@ internal sealed class FolderUses
             is not { DeclaringSyntaxReferences: [var declaration, ..] } type
         )
             return;
-        var (from, to) = (FolderOf(path), FolderOf(declaration.SyntaxTree.FilePath));
+        var (from, to) = (FolderOf(user), FolderOf(declaration.SyntaxTree));
         if (from == to)
             return;
         if (!_uses.TryGetValue(from, out var used))
             _uses.Add(from, used = new(StringComparer.Ordinal));
-        used.TryAdd(to, $"{Path.GetFileName(path)} uses {type.Name}");
+        used.TryAdd(to, $"{Path.GetFileName(user.FilePath)} uses {type.Name}");
     }
-
-    private string Describe(string from, string to) => $"{from} -> {to}: {_uses[from][to]}";
 
     private IReadOnlyList<string> FindCycle(string start)
     {
