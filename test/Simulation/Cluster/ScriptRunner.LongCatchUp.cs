@@ -24,6 +24,7 @@ internal sealed partial class ScriptRunner
         var had = behind.NewestOf(_range)!.Replica.Log.LastLsn;
         behind.Crash(disk => disk.AfterProcessKill());
         var shortest = _cluster.Profile.Replication.CampaignTimeout * (2 + _random.NextDouble());
+        _cluster.NeedsWrites = true;
         while (Others(behind.Name).Exists(node => FirstLsn(node) <= had.Next || TransferFrom(node) < shortest))
         {
             if (!_cluster.AreClientsWorking)
@@ -38,6 +39,7 @@ internal sealed partial class ScriptRunner
             await DelayAsync(LookMilliseconds);
         }
 
+        _cluster.NeedsWrites = false;
         behind.Start();
         await DelayAsync(_random.Next(1500));
         var (lost, left) = _random.Next(2) == 0 ? (first, second) : (second, first);

@@ -104,8 +104,11 @@ internal sealed class SimulatedCluster
     /// <summary>The size of a disk that no trouble fills now.</summary>
     public long DiskBytes => AreThingsBreaking ? Profile.DiskBytes : long.MaxValue;
 
+    /// <summary>Set by a course that waits for more data. Clients then work beyond their time.</summary>
+    public bool NeedsWrites { get; set; }
+
     /// <summary>Whether clients still begin something.</summary>
-    public bool AreClientsWorking => AreThingsBreaking && World.Elapsed < Profile.Working;
+    public bool AreClientsWorking => AreThingsBreaking && (World.Elapsed < Profile.Working || NeedsWrites);
 
     public IReadOnlyCollection<SimulatedNode> Nodes => _nodes.Values;
 
