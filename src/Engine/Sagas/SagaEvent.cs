@@ -40,7 +40,7 @@ public abstract record SagaEvent(DateTimeOffset At)
         public string? TraceParent { get; init; }
 
         /// <summary>
-        /// See <see cref="SagaState.HasExtendedPaths"/>. Releases up to 5468e57a cannot read a row in which it is true.
+        /// See <see cref="SagaState.HasExtendedPaths"/>. Releases up to 0.2.0 cannot read a row in which it is true.
         /// </summary>
         public bool HasExtendedPaths { get; init; }
     }

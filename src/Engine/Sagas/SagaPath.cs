@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Sagas;
 /// <summary>
 /// A reference to a value of a saga, such as <c>$.input.lines[0].sku</c>: a root, then names of members and indexes.
 /// <para>
-/// Releases up to 5468e57a take all that stands between two dots for one name. Their sagas keep that reading, because a
+/// Releases up to 0.2.0 take all that stands between two dots for one name. Their sagas keep that reading, because a
 /// participant refuses a call whose input differs from the first. Other sagas have
 /// <see cref="SagaState.HasExtendedPaths"/>: indexes, and steps and signals with a dot in their name. That reading only
 /// finds values where the plain one finds none.

@@ -342,7 +342,7 @@ public sealed record SagaState
         IsBackward ? this : this with { IsBackward = true, Reason = reason, StuckIn = null, StuckReason = null };
 
     /// <summary>
-    /// Releases up to 1969709 stored such a reason if an HTTP service answered 409. Newer releases never write it.
+    /// Releases up to 0.1.0 stored such a reason if an HTTP service answered 409. Newer releases never write it.
     /// </summary>
     private static bool IsConflict(string reason) =>
         reason == "answered 409" || reason.StartsWith("409: ", StringComparison.Ordinal);

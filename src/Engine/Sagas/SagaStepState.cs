@@ -30,7 +30,7 @@ public sealed record SagaStepState(SagaStep Step)
     public string? Reason { get; init; }
 
     /// <summary>
-    /// Whether an HTTP service answered 409, which releases up to 1969709 logged as a refusal. But 409 may mean that an
+    /// Whether an HTTP service answered 409, which releases up to 0.1.0 logged as a refusal. But 409 may mean that an
     /// earlier call is still being processed, so the effect may exist or still appear.
     /// </summary>
     public bool IsRefusalOpen { get; init; }

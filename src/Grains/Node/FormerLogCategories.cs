@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Keeps log settings of <c>1969709</c> working. Log categories are the names of classes, and some classes have moved
+/// Keeps log settings of 0.1.0 working. Log categories are the names of classes, and some classes have moved
 /// since. Rules in <c>Logging:LogLevel</c> for an old category, or for a prefix of it, also apply to the new one.
 /// </summary>
 internal static class FormerLogCategories

@@ -7,7 +7,7 @@ internal static class ProgramVersion
 {
     private const int CommitDigits = 8;
 
-    /// <summary>The number, and the beginning of the commit if the build recorded it: <c>0.1.0+5468e57a</c>.</summary>
+    /// <summary>The number, and the beginning of the commit if the build recorded it: <c>0.3.0+1a2b3c4d</c>.</summary>
     public static string Of(Assembly assembly) =>
         assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+') switch
         {

@@ -43,7 +43,7 @@ internal sealed class RangeReports(RangeDescriptor range, NodeReports reports)
     }
 
     /// <summary>
-    /// A leader of <c>5468e57a</c> does not judge its followers. The reports are from different moments, so missing
+    /// A leader of 0.2.0 does not judge its followers. The reports are from different moments, so missing
     /// records alone say nothing under load.
     /// </summary>
     private static bool IsBehindOlderLeader(ReplicaReport replica, ReplicaReport leader) =>

@@ -74,7 +74,7 @@ internal static class OrderInput
             );
 
     /// <summary>
-    /// Releases up to 1969709 scheduled a reservation without an input with the whole order. Such sagas may still be
+    /// Releases up to 0.1.0 scheduled a reservation without an input with the whole order. Such sagas may still be
     /// waiting.
     /// </summary>
     public static JsonElement WithoutOrder(JsonElement input) =>

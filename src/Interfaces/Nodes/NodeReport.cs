@@ -83,7 +83,7 @@ public sealed record ReplicaReport
 
     /// <summary>
     /// From the leader: the replicas that answer and keep up. Null from all others, and from a leader of
-    /// <c>5468e57a</c>.
+    /// 0.2.0.
     /// </summary>
     [Id(30)]
     public Guid[]? CurrentFollowers { get; init; }
@@ -102,7 +102,7 @@ public sealed record ReplicaReport
 [GenerateSerializer, Immutable, Alias("graindb.node-report")]
 public sealed record NodeReport([property: Id(0)] string Incarnation, [property: Id(1)] ReplicaReport[] Replicas)
 {
-    /// <summary>The version of the node's program; null from <c>5468e57a</c> and earlier.</summary>
+    /// <summary>The version of the node's program; null from 0.2.0 and earlier.</summary>
     [Id(10)]
     public string? Version { get; init; }
 

@@ -341,7 +341,7 @@ public sealed record SnapshotChunk
     public required ReadOnlyMemory<byte> Block { get; init; }
 
     /// <summary>
-    /// A hash of all blocks, by which a transfer continues in a later epoch. Zero from a sender of <c>5468e57a</c>.
+    /// A hash of all blocks, by which a transfer continues in a later epoch. Zero from a sender of 0.2.0.
     /// </summary>
     [Id(11)]
     public ulong Fingerprint { get; init; }
