@@ -237,3 +237,14 @@ tests:
       - expr: *fired
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbBackupFailed"}', value: 1 }]
+
+  - name: LoopFailing fires; for a few failures it does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_loop_failures_total{job="graindb",instance="a",loop="ClockWatch"}', values: 0+1x20 }
+      - { series: 'graindb_loop_failures_total{job="graindb",instance="b",loop="Balancer"}', values: 0x17 5x2 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbLoopFailing",instance="a"}', value: 1 }]

@@ -171,3 +171,12 @@ groups:
         annotations:
           summary: "{{ $value }} backups have failed since the last success"
           description: See docs/operations/backup.md#when-a-job-fails
+
+      # Single rounds fail during elections.
+      - alert: GrainDbLoopFailing
+        expr: sum by (job, instance, loop) (increase(graindb_loop_failures_total[3m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.loop }} keeps failing on {{ $labels.instance }}"
+          description: See docs/operations/monitoring.md#alerts

@@ -19,13 +19,11 @@ internal sealed class JobRunner(
     MetaRequests requests,
     TimeProvider time,
     ILogger<JobRunner> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private readonly TaskCompletionSource<CancellationToken> _started = new(
         TaskCreationOptions.RunContinuationsAsynchronously
     );
-
-    protected override ILogger Logger => logger;
 
     /// <summary>
     /// Writes the job's row and begins its steps. The caller cannot cancel this, or a row could be left that no node
@@ -43,17 +41,19 @@ internal sealed class JobRunner(
         if (!begun.IsRepeated)
             Task.Run(
                     () =>
-                        CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, time, stopping), steps),
+                        CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, Time, stopping), steps),
                     stopping
                 )
                 .Ignore();
         return begun;
     }
 
-    protected override Task RunAsync(CancellationToken stopping)
+    protected override TimeSpan Period => Continuous;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        _started.SetResult(stopping);
-        return Task.CompletedTask;
+        _started.TrySetResult(stopping);
+        await Task.Delay(Timeout.InfiniteTimeSpan, Time, stopping);
     }
 
     private async Task CarryOutAsync(JobRun run, Func<JobRun, Task> steps)
@@ -67,7 +67,7 @@ internal sealed class JobRunner(
         {
             var isExpected =
                 exception is GrainDbException or InvalidDataException or IOException or UnauthorizedAccessException;
-            BackupLog.Failed(logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
+            BackupLog.Failed(Logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
 
             // If this write fails too, the job ends by its silence.
             await run.FailAsync(

@@ -23,9 +23,9 @@ internal sealed class ClockWatch(
     ILocalSiloDetails silo,
     IGrainFactory grains,
     TimeProvider clocks,
-    DatabaseTime time,
+    DatabaseTime databaseTime,
     ILogger<ClockWatch> logger
-) : BackgroundLoop
+) : BackgroundLoop(clocks, logger)
 {
     /// <summary>How often clocks are compared.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -46,7 +46,12 @@ internal sealed class ClockWatch(
     /// </summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
 
-    private readonly ClockAgreement _agreement = new(node.Name, clocks, time, HybridLogicalClock.DefaultMaxOffset);
+    private readonly ClockAgreement _agreement = new(
+        node.Name,
+        clocks,
+        databaseTime,
+        HybridLogicalClock.DefaultMaxOffset
+    );
     private readonly Lock _gate = new();
     private readonly HashSet<string> _answered = [];
     private readonly ConcurrentDictionary<string, TimeSpan> _roundTrips = new(StringComparer.Ordinal);
@@ -54,6 +59,7 @@ internal sealed class ClockWatch(
     private readonly TaskCompletionSource _firstRight = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string[]? _region;
     private TimeSpan _difference;
+    private long? _began;
     private ClockFile? _saved;
     private (long At, DateTimeOffset Timestamps)? _savedAt;
     private string _state = "";
@@ -64,70 +70,68 @@ internal sealed class ClockWatch(
 
     /// <summary>Why a clock keeps this node from serving; null if none does.</summary>
     public string? WhyNotReady =>
-        !time.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
+        !databaseTime.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
         : _verdict.FindOff(node.Name) is { } off ? $"{Describe(off)}; correct the clock, and the node serves again"
         : null;
 
     /// <summary>Completes when <see cref="WhyNotReady"/> becomes null for the first time.</summary>
     public Task FirstRight => _firstRight.Task;
 
-    protected override ILogger Logger => logger;
-
     /// <summary>Starts before everything that needs a timestamp.</summary>
     protected override int Stage => NodeStage.Clocks;
 
     /// <summary>Returns this node's clocks for another node.</summary>
-    public ClockReading Read() => ClockAgreement.Read(clocks, time);
+    public ClockReading Read() => ClockAgreement.Read(Time, databaseTime);
 
     /// <summary>The shortest time in which a node has answered so far; null if it never has.</summary>
     public TimeSpan? LeastRoundTripTo(string other) => _roundTrips.TryGetValue(other, out var least) ? least : null;
 
     protected override async Task StartedAsync(CancellationToken cancellationToken) =>
         await _compared
-            .Task.WaitAsync(StartPatience, clocks, cancellationToken)
+            .Task.WaitAsync(StartPatience, Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    protected override async Task RunAsync(CancellationToken stopping)
-    {
-        _saved = ClockFile.TryLoad(storage.Files, node.DataDirectory);
-        using var looks = new SharedTimer(IntervalAtStart, clocks);
-        while (!stopping.IsCancellationRequested)
-        {
-            var began = clocks.GetTimestamp();
-            if (live.IsActive(silo.SiloAddress))
-            {
-                await CompareAsync(stopping);
-                _compared.TrySetResult();
-            }
+    protected override TimeSpan Period => databaseTime.IsSettled ? LookInterval : IntervalAtStart;
 
-            if (time.IsSettled)
-                Save();
-            looks.Period = time.IsSettled ? LookInterval : IntervalAtStart;
-            do await looks.WaitForNextTickAsync(stopping);
-            while (
-                time.IsSettled
-                && clocks.GetElapsedTime(began) < Interval - (LookInterval / 2)
-                && !_agreement.AreTimestampsApart
-                && !HasJumped()
-            );
+    protected override bool BeginsAtOnce => true;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
+    {
+        if (_began is not { } began)
+            _saved = ClockFile.TryLoad(storage.Files, node.DataDirectory);
+        else if (!IsComparisonDue(began))
+            return;
+        _began = Time.GetTimestamp();
+        if (live.IsActive(silo.SiloAddress))
+        {
+            await CompareAsync(stopping);
+            _compared.TrySetResult();
         }
+
+        if (databaseTime.IsSettled)
+            Save();
     }
+
+    private bool IsComparisonDue(long last) =>
+        !databaseTime.IsSettled
+        || Time.GetElapsedTime(last) >= Interval - (LookInterval / 2)
+        || _agreement.AreTimestampsApart
+        || HasJumped();
 
     private async Task CompareAsync(CancellationToken stopping)
     {
         string[] others = [.. live.Names().Where(name => name != node.Name)];
-        var (asked, wall) = (clocks.GetTimestamp(), clocks.GetUtcNow());
+        var (asked, wall) = (Time.GetTimestamp(), Time.GetUtcNow());
         await Task.WhenAll(others.Select(other => AskAsync(other, others)))
-            .WaitAsync(AnswerPatience, clocks, stopping)
+            .WaitAsync(AnswerPatience, Time, stopping)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stopping.ThrowIfCancellationRequested();
 
         // If this clock was set meanwhile, the others may have been too, after they answered. The jump brings the next
         // round forward.
         if (
-            time.IsSettled
-            && (clocks.GetUtcNow() - wall - clocks.GetElapsedTime(asked)).Duration()
-                > HybridLogicalClock.DefaultMaxOffset
+            databaseTime.IsSettled
+            && (Time.GetUtcNow() - wall - Time.GetElapsedTime(asked)).Duration() > HybridLogicalClock.DefaultMaxOffset
         )
             return;
         ApplyAnswers(others);
@@ -137,9 +141,9 @@ internal sealed class ClockWatch(
     {
         try
         {
-            var asked = clocks.GetTimestamp();
+            var asked = Time.GetTimestamp();
             var answer = await grains.GetGrain<INodeGrain>(other).GetMetaKnowledgeAsync();
-            var took = clocks.GetElapsedTime(asked);
+            var took = Time.GetElapsedTime(asked);
             _roundTrips.AddOrUpdate(other, took, (_, least) => took < least ? took : least);
             lock (_gate)
             {
@@ -154,7 +158,7 @@ internal sealed class ClockWatch(
 
         // A starting node waits for no more answers than it needs. Later all answers of a round count together: if an
         // operator sets all clocks, they are not read at the same moment.
-        if (!time.IsSettled)
+        if (!databaseTime.IsSettled)
             ApplyAnswers(others);
     }
 
@@ -162,13 +166,13 @@ internal sealed class ClockWatch(
     {
         lock (_gate)
         {
-            var wasSettled = time.IsSettled;
+            var wasSettled = databaseTime.IsSettled;
             _verdict = _agreement.Conclude(others, HasMetaMajority());
 
             // If the wall clock was set back while the node was down, its timestamps must not go back.
-            if (!wasSettled && time.IsSettled && _saved is { } saved)
-                time.RaiseTo(saved.UpperBoundAt(time.Agreed));
-            _difference = clocks.GetUtcNow() - time.Agreed;
+            if (!wasSettled && databaseTime.IsSettled && _saved is { } saved)
+                databaseTime.RaiseTo(saved.UpperBoundAt(databaseTime.Agreed));
+            _difference = Time.GetUtcNow() - databaseTime.Agreed;
             live.SetWrongClocks([.. _verdict.Off.Select(off => off.Node)]);
             if (WhyNotReady is null)
                 _firstRight.TrySetResult();
@@ -205,7 +209,8 @@ internal sealed class ClockWatch(
     private bool HasJumped()
     {
         lock (_gate)
-            return (clocks.GetUtcNow() - time.Agreed - _difference).Duration() > HybridLogicalClock.DefaultMaxOffset;
+            return (Time.GetUtcNow() - databaseTime.Agreed - _difference).Duration()
+                > HybridLogicalClock.DefaultMaxOffset;
     }
 
     private void Save()
@@ -213,18 +218,18 @@ internal sealed class ClockWatch(
         // After the clocks were set ahead, the last file no longer bounds the timestamps.
         if (
             _savedAt is var (last, timestamps)
-            && clocks.GetElapsedTime(last) < ClockFile.Interval
-            && time.GetUtcNow() - timestamps < ClockFile.Interval
+            && Time.GetElapsedTime(last) < ClockFile.Interval
+            && databaseTime.GetUtcNow() - timestamps < ClockFile.Interval
         )
             return;
-        _savedAt = (clocks.GetTimestamp(), time.GetUtcNow());
+        _savedAt = (Time.GetTimestamp(), databaseTime.GetUtcNow());
         try
         {
-            new ClockFile(time.Agreed, time.GetUtcNow()).Save(storage.Files, node.DataDirectory);
+            new ClockFile(databaseTime.Agreed, databaseTime.GetUtcNow()).Save(storage.Files, node.DataDirectory);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            ClockLog.NotSaved(logger, exception.Message);
+            ClockLog.NotSaved(Logger, exception.Message);
         }
     }
 
@@ -232,7 +237,7 @@ internal sealed class ClockWatch(
     {
         if (_verdict.LacksAnswers)
             return; // neither an alarm nor its end
-        var lead = time.Lead > HybridLogicalClock.DefaultMaxOffset;
+        var lead = databaseTime.Lead > HybridLogicalClock.DefaultMaxOffset;
         var state =
             $"{string.Join(';', _verdict.Off.Select(off => off.Node))}/{_verdict.Agreed is null}/"
             + $"{lead}/{_verdict.Offsets.Count > 1}";
@@ -240,11 +245,11 @@ internal sealed class ClockWatch(
             return;
         _state = state;
         if (Describe(_verdict) is { } wrong)
-            ClockLog.Wrong(logger, wrong);
+            ClockLog.Wrong(Logger, wrong);
         else if (_verdict.Offsets.Count > 1)
-            ClockLog.Right(logger, _verdict.Offsets.Count);
+            ClockLog.Right(Logger, _verdict.Offsets.Count);
         if (lead)
-            ClockLog.Ahead(logger, time.Lead.TotalSeconds);
+            ClockLog.Ahead(Logger, databaseTime.Lead.TotalSeconds);
     }
 
     /// <summary>Returns which clocks are off, and by how much; null if none is known to be.</summary>

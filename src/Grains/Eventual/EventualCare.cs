@@ -30,7 +30,7 @@ internal sealed class EventualCare(
     HybridLogicalClock clock,
     TimeProvider time,
     ILogger<EventualCare> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     /// <summary>Comparisons that this node leads at a time.</summary>
     private const int MaxAtOnce = 4;
@@ -68,29 +68,19 @@ internal sealed class EventualCare(
         return true;
     }
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Round, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-        {
-            try
-            {
-                RequestForArrivals();
-                transport.TakeMissed().ForEach(partition => CareOf(partition).NoteMissed());
-                ForgetGone();
-                Begin(stopping);
-                await replacement.ReplaceLostAsync(stopping);
-                await departure.LeaveAsync(stopping);
-            }
-            catch (Exception exception)
-                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-            {
-                EventualHostLog.RoundFailed(logger, exception);
-            }
-        }
+        RequestForArrivals();
+        transport.TakeMissed().ForEach(partition => CareOf(partition).NoteMissed());
+        ForgetGone();
+        Begin(stopping);
+        await replacement.ReplaceLostAsync(stopping);
+        await departure.LeaveAsync(stopping);
     }
+
+    protected override void LogFailure(Exception exception) => EventualHostLog.RoundFailed(Logger, exception);
 
     /// <summary>
     /// A node that was away may have missed writes, and hints for it may be lost: compares the replicas that it shares.
@@ -141,9 +131,9 @@ internal sealed class EventualCare(
                 care.RequestNewcomer(
                     partition.On(node.Name)!.Id,
                     isIdle: host.FindOpen(partition.Range.Id) is null,
-                    time
+                    Time
                 );
-            if (!care.TryBegin(host.FindOpen(partition.Range.Id), options, time))
+            if (!care.TryBegin(host.FindOpen(partition.Range.Id), options, Time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
             _ = Task.Run(() => LookAfterAsync(partition, care, stopping), CancellationToken.None);
@@ -159,16 +149,16 @@ internal sealed class EventualCare(
                 isDone,
                 isDone || !IsWhole(partition) ? PauseWhileAway : PauseAfterFailure,
                 again: !isDone && IsWhole(partition),
-                time
+                Time
             );
             if (isDone)
                 await ForgetAsync(partition, care, stopping);
         }
         catch (Exception exception)
         {
-            care.End(isDone: false, PauseAfterFailure, again: true, time);
+            care.End(isDone: false, PauseAfterFailure, again: true, Time);
             if (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-                EventualHostLog.RoundFailed(logger, exception);
+                ReportFailure(exception);
         }
         finally
         {
@@ -182,20 +172,20 @@ internal sealed class EventualCare(
         var (id, own) = (partition.Range.Id, partition.On(node.Name)!);
         if ((host.FindOpen(id) ?? await host.FindAsync(id, own.Id)) is not { } replica || replica.Id != own.Id)
             return false;
-        if (care.MayVerify(VerifyInterval, time) && !replica.VerifyTree())
+        if (care.MayVerify(VerifyInterval, Time) && !replica.VerifyTree())
         {
             // A comparison would overlook differences. Opening the replica again makes the tree from its states.
-            EventualHostLog.TreeWrong(logger, id);
+            EventualHostLog.TreeWrong(Logger, id);
             await host.UnloadAsync(id, stopping);
             return false;
         }
 
         var before = replica.GetFigures();
-        var repair = new PartitionRepair(replica, transport, options, time);
+        var repair = new PartitionRepair(replica, transport, options, Time);
         var report = await repair.RunAsync(partition.Compared, stopping);
         instruments.Compared(report);
         EventualHostLog.Compared(
-            logger,
+            Logger,
             id,
             report.Differing,
             report.Fetched,
@@ -209,7 +199,7 @@ internal sealed class EventualCare(
         care.Agreed(before.LastLsn);
         host.FindSlot(id)?.LastAgreement = repair.LastAgreement;
         if (before.Standing.NeedsRepair && !replica.Standing.NeedsRepair)
-            EventualHostLog.Repaired(logger, id, replica.Id);
+            EventualHostLog.Repaired(Logger, id, replica.Id);
         return true;
     }
 
@@ -224,7 +214,7 @@ internal sealed class EventualCare(
             || !IsWhole(partition)
             || HasLeft(partition)
             || host.FindOpen(partition.Range.Id) is not { } replica
-            || !care.MayRound(options, time)
+            || !care.MayRound(options, Time)
             || !replica.HasForgettable(notAfter)
         )
             return;
@@ -234,14 +224,14 @@ internal sealed class EventualCare(
         var round = new TombstoneRound(
             replica,
             transport,
-            new PartitionRepair(replica, transport, options, time),
+            new PartitionRepair(replica, transport, options, Time),
             partition.Configuration,
             Guid.NewGuid()
         );
         if (await round.RunAsync(notAfter, keepers, stopping) is not { } forgotten)
             return;
         instruments.Forgot(forgotten);
-        EventualHostLog.Forgotten(logger, partition.Range.Id, forgotten);
+        EventualHostLog.Forgotten(Logger, partition.Range.Id, forgotten);
     }
 
     private ref int RunningLike(EventualPartition partition) =>

@@ -23,7 +23,7 @@ internal sealed class HintDelivery(
     EventualOptions options,
     TimeProvider time,
     ILogger<HintDelivery> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AgeingInterval = TimeSpan.FromMinutes(1);
@@ -36,30 +36,23 @@ internal sealed class HintDelivery(
     private long _aged = time.GetTimestamp();
     private long _opened = time.GetTimestamp();
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Round, time);
-        while (await timer.WaitForNextTickAsync(stopping))
+        try
         {
-            try
-            {
-                await RoundAsync(stopping);
-            }
-            catch (UnknownPartitionException)
-            {
-                await ((Task)meta.RefreshAsync(stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (Exception exception)
-                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-            {
-                EventualHostLog.DeliveryFailed(logger, exception);
-            }
+            await DeliverAsync(stopping);
+        }
+        catch (UnknownPartitionException)
+        {
+            await ((Task)meta.RefreshAsync(stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task RoundAsync(CancellationToken stopping)
+    protected override void LogFailure(Exception exception) => EventualHostLog.DeliveryFailed(Logger, exception);
+
+    private async Task DeliverAsync(CancellationToken stopping)
     {
         if (hints.Store is not { } store)
         {
@@ -69,26 +62,26 @@ internal sealed class HintDelivery(
         }
 
         if (IsTime(ref _aged, AgeingInterval) && await store.AgeAsync() is > 0 and var expired)
-            EventualHostLog.HintsExpired(logger, expired);
+            EventualHostLog.HintsExpired(Logger, expired);
         if (store.ShouldCheckpoint())
             store.Checkpoint(stopping);
         if (meta.Current is null)
             return;
         // Hints for a node that will not come back go to those that took its place.
-        var handoff = new Handoff(store, transport, ConfigurationOf, options, time);
+        var handoff = new Handoff(store, transport, ConfigurationOf, options, Time);
         foreach (
             var target in store.Targets.Where(target =>
                 live.Find(target.Node) is not null || meta.Current.IsGone(target.Node)
             )
         )
         {
-            if (_notBefore.TryGetValue(target.Id, out var notBefore) && time.GetTimestamp() < notBefore)
+            if (_notBefore.TryGetValue(target.Id, out var notBefore) && Time.GetTimestamp() < notBefore)
                 continue;
             var report = await handoff.RunAsync(target, stopping);
             instruments.Delivered(report);
             if (report.IsComplete || report.Delivered + report.Voided > 0)
                 EventualHostLog.Delivered(
-                    logger,
+                    Logger,
                     report.Delivered,
                     target.ToString(),
                     report.Voided,
@@ -96,7 +89,7 @@ internal sealed class HintDelivery(
                 );
             _notBefore.Remove(target.Id);
             if (!report.IsComplete)
-                _notBefore[target.Id] = time.GetTimestamp() + (long)(Pause.TotalSeconds * time.TimestampFrequency);
+                _notBefore[target.Id] = Time.GetTimestamp() + (long)(Pause.TotalSeconds * Time.TimestampFrequency);
         }
 
         await handoff.TellLostAsync(stopping);
@@ -117,9 +110,9 @@ internal sealed class HintDelivery(
 
     private bool IsTime(ref long last, TimeSpan interval)
     {
-        if (time.GetElapsedTime(last) < interval)
+        if (Time.GetElapsedTime(last) < interval)
             return false;
-        last = time.GetTimestamp();
+        last = Time.GetTimestamp();
         return true;
     }
 

@@ -25,7 +25,7 @@ internal sealed class FailoverCare(
     ReplacedReplicas replicas,
     TimeProvider time,
     ILogger<FailoverCare> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private const int MaxFilledAtOnce = 4;
 
@@ -33,39 +33,30 @@ internal sealed class FailoverCare(
     private static readonly TimeSpan RoundInOneRegion = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
 
+    private Task _filling = Task.CompletedTask;
+    private Task _listing = Task.CompletedTask;
     private string? _dropped;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => meta.Current is { Regions.Count: <= 1 } ? RoundInOneRegion : Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        var (filling, listing) = (Task.CompletedTask, Task.CompletedTask);
-        using var timer = new SharedTimer(Round, time);
-        try
-        {
-            while (await timer.WaitForNextTickAsync(stopping))
-            {
-                timer.Period = meta.Current is { Regions.Count: <= 1 } ? RoundInOneRegion : Round;
-                if (meta.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
-                    continue;
-                var held = storage
-                    .Replicas.Keys.Select(range => snapshot.FindSuccession(new RangeId(range)))
-                    .OfType<SuccessionRow>()
-                    .ToList();
-                await Task.WhenAll(held.Select(succession => StopAsync(succession.Range.Id)));
-                DropDecisions(snapshot);
-                var sources = held.Count == 0 ? [] : snapshot.Successions.Where(replicas.MustFill).ToList();
-                if (filling.IsCompleted && sources.Count > 0)
-                    filling = FillAsync(snapshot, sources, stopping);
-                if (listing.IsCompleted)
-                    listing = ListAsync(snapshot, held, [.. sources.Select(source => source.Holder)], stopping);
-            }
-        }
-        finally
-        {
-            await Task.WhenAll(filling, listing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        if (meta.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
+            return;
+        var held = storage
+            .Replicas.Keys.Select(range => snapshot.FindSuccession(new RangeId(range)))
+            .OfType<SuccessionRow>()
+            .ToList();
+        await Task.WhenAll(held.Select(succession => StopAsync(succession.Range.Id)));
+        DropDecisions(snapshot);
+        var sources = held.Count == 0 ? [] : snapshot.Successions.Where(replicas.MustFill).ToList();
+        if (_filling.IsCompleted && sources.Count > 0)
+            _filling = FillAsync(snapshot, sources, stopping);
+        if (_listing.IsCompleted)
+            _listing = ListAsync(snapshot, held, [.. sources.Select(source => source.Holder)], stopping);
     }
+
+    protected override Task StoppedAsync() => Task.WhenAll(_filling, _listing);
 
     private Task StopAsync(RangeId range)
     {
@@ -140,8 +131,8 @@ internal sealed class FailoverCare(
         }
         catch (Exception exception) when (!stopping.IsCancellationRequested)
         {
-            FailoverLog.StepFailed(logger, failover, exception.Message);
-            await Task.Delay(PauseAfterFailure, time, stopping);
+            FailoverLog.StepFailed(Logger, failover, exception.Message);
+            await Task.Delay(PauseAfterFailure, Time, stopping);
         }
     }
 }

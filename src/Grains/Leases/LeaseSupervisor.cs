@@ -25,7 +25,7 @@ internal sealed partial class LeaseSupervisor(
     ILeaseRanges ranges,
     TimeProvider time,
     ILogger<LeaseSupervisor> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseBetweenWarnings = TimeSpan.FromSeconds(30);
@@ -39,32 +39,28 @@ internal sealed partial class LeaseSupervisor(
     private volatile Dictionary<RangeLeader, (ReaperDriver Driver, Task Running)> _reapers = [];
     private (MetaSnapshot? Of, RangeDescriptor[] Ranges) _found = (null, []);
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Interval;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RoundAsync(CancellationToken stopping)
     {
-        using var meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
+        if (FindRanges() is [_, ..] found)
+            Supervise(found, stopping);
+        return Task.CompletedTask;
+    }
+
+    protected override Meter CreateMeter()
+    {
+        var meter = NodeMeter.Create(node);
         meter.CreateObservableGauge(
             "graindb.lease.live",
             () => _reapers.Values.Sum(reaper => reaper.Driver.Count),
             "{lease}",
             "Leases that are alive or still have keys, in the ranges that this node leads."
         );
-        using var timer = new SharedTimer(Interval, time);
-        try
-        {
-            while (await timer.WaitForNextTickAsync(stopping))
-            {
-                if (FindRanges() is [_, ..] found)
-                    Supervise(found, stopping);
-            }
-        }
-        finally
-        {
-            await Task.WhenAll(_reapers.Values.Select(reaper => reaper.Running))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        return meter;
     }
+
+    protected override Task StoppedAsync() => Task.WhenAll(_reapers.Values.Select(reaper => reaper.Running));
 
     private RangeDescriptor[] FindRanges()
     {
@@ -88,7 +84,7 @@ internal sealed partial class LeaseSupervisor(
             }
             else if (!reapers.ContainsKey(leader))
             {
-                var driver = new ReaperDriver(range.Keyspace, new LocalLeader(leader), ranges, time);
+                var driver = new ReaperDriver(range.Keyspace, new LocalLeader(leader), ranges, Time);
                 reapers[leader] = (driver, ReapAsync(leader, driver, stopping));
             }
         }
@@ -99,7 +95,7 @@ internal sealed partial class LeaseSupervisor(
     /// <summary>After an exception the range gets a new reaper, which begins as after a change of the leader.</summary>
     private async Task ReapAsync(RangeLeader leader, ReaperDriver driver, CancellationToken stopping)
     {
-        using var timer = new SharedTimer(ReaperDriver.Interval, time);
+        using var timer = new SharedTimer(ReaperDriver.Interval, Time);
         long? warned = null;
         try
         {
@@ -109,17 +105,17 @@ internal sealed partial class LeaseSupervisor(
                 Expired.Add(round.Expired);
                 if (
                     round.Failure is { } failure
-                    && (warned is not { } at || time.GetElapsedTime(at) >= PauseBetweenWarnings)
+                    && (warned is not { } at || Time.GetElapsedTime(at) >= PauseBetweenWarnings)
                 )
                 {
-                    warned = time.GetTimestamp();
-                    NotReaped(logger, leader.Range, failure.Detail);
+                    warned = Time.GetTimestamp();
+                    NotReaped(Logger, leader.Range, failure.Detail);
                 }
             } while (await timer.WaitForNextTickAsync(stopping) && !leader.IsStopped);
         }
         catch (Exception exception) when (!stopping.IsCancellationRequested)
         {
-            Failed(logger, exception, leader.Range);
+            Failed(Logger, exception, leader.Range);
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class RegionLinks(
     Serializer serializer,
     TimeProvider time,
     ILogger<RegionLinks> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(100);
 
@@ -43,44 +43,41 @@ internal sealed class RegionLinks(
         (OutgoingLink Link, CancellationTokenSource Ending, Task Running)
     > _links = new(StringComparer.Ordinal);
     private (IReadOnlySet<string> Regions, TimeSpan For) _unchanged = (FrozenSet<string>.Empty, TimeSpan.Zero);
+    private Task? _listening;
+    private long? _ticked;
+    private TimeSpan _running;
     private IReadOnlySet<string> _told = FrozenSet<string>.Empty;
 
     /// <summary>Leaders reach their replicas until the node has stopped.</summary>
     protected override int Stage => NodeStage.Storage;
 
-    protected override ILogger Logger => logger;
-
     /// <summary>The link to a node of another region; null for any other node.</summary>
     public OutgoingLink? Find(string node) => _links.TryGetValue(node, out var found) ? found.Link : null;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override TimeSpan Period => _links.IsEmpty ? IdleRound : Round;
+
+    protected override bool BeginsAtOnce => true;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        var listening = ListenAsync(ending.Token);
-        try
-        {
-            using var timer = new SharedTimer(Round, time);
-            var (ticked, running) = (time.GetTimestamp(), TimeSpan.Zero);
-            do
-            {
-                // More than two rounds means that this process stood still, and not the others.
-                var passed = TimeSpan.FromTicks(Math.Min(time.GetElapsedTime(ticked).Ticks, 2 * Round.Ticks));
-                (ticked, running) = (time.GetTimestamp(), running + passed);
-                await FollowNetworkAsync(stopping);
-                far.IsSettled |= network.CanBeCut
-                    ? running > StartPatience || _links.All(link => link.Value.Link.HasTried)
-                    : far.All.All(node => node.Value.Silo is not null);
-                Tick(passed);
-                timer.Period = _links.IsEmpty ? IdleRound : Round;
-            } while (await timer.WaitForNextTickAsync(stopping));
-        }
-        finally
-        {
-            await ending.CancelAsync(); // the loop may have failed while the node runs
-            await Task.WhenAll(_links.Keys.Select(EndAsync).Append(listening).ToList())
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        if (_listening?.Exception is { } failure)
+            ReportFailure(failure.GetBaseException());
+        if (_listening is null or { IsFaulted: true })
+            _listening = ListenAsync(stopping);
+
+        // More than two rounds means that this process stood still, and not the others.
+        var now = Time.GetTimestamp();
+        var passed = TimeSpan.FromTicks(Math.Min(Time.GetElapsedTime(_ticked ?? now, now).Ticks, 2 * Round.Ticks));
+        (_ticked, _running) = (now, _running + passed);
+        await FollowNetworkAsync(stopping);
+        far.IsSettled |= network.CanBeCut
+            ? _running > StartPatience || _links.All(link => link.Value.Link.HasTried)
+            : far.All.All(node => node.Value.Silo is not null);
+        Tick(passed);
     }
+
+    protected override Task StoppedAsync() =>
+        Task.WhenAll(_links.Keys.Select(EndAsync).Append(_listening ?? Task.CompletedTask).ToList());
 
     private async Task FollowNetworkAsync(CancellationToken stopping)
     {
@@ -91,7 +88,7 @@ internal sealed class RegionLinks(
         {
             far.Set(name, new FarNode(region, Silo: null));
             var (link, ending) = (
-                new OutgoingLink(name, region, network, far, serializer, time, logger),
+                new OutgoingLink(name, region, network, far, serializer, Time, Logger),
                 CancellationTokenSource.CreateLinkedTokenSource(stopping)
             );
             _links[name] = (link, ending, Task.Run(() => link.RunAsync(ending.Token), CancellationToken.None));
@@ -126,9 +123,9 @@ internal sealed class RegionLinks(
         if (_unchanged.For < WorthTelling || unreachable.SetEquals(_told))
             return;
         foreach (var region in unreachable.Except(_told, StringComparer.Ordinal))
-            LinkLog.Unreachable(logger, region);
+            LinkLog.Unreachable(Logger, region);
         foreach (var region in _told.Except(unreachable, StringComparer.Ordinal))
-            LinkLog.Reachable(logger, region);
+            LinkLog.Reachable(Logger, region);
         _told = unreachable;
     }
 
@@ -138,14 +135,14 @@ internal sealed class RegionLinks(
     /// </summary>
     private async Task ListenAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Round / 2, time);
+        using var timer = new SharedTimer(Round / 2, Time);
         while (!live.IsActive(silo.SiloAddress))
             await timer.WaitForNextTickAsync(stopping);
 
         using var active = new CancellationTokenSource();
         var ended = active.Token;
         using var listening = network.Listen(stream =>
-            new IncomingLink(new LinkConnection(stream, network.Delay, time), arrived.CallAsync, serializer).RunAsync(
+            new IncomingLink(new LinkConnection(stream, network.Delay, Time), arrived.CallAsync, serializer).RunAsync(
                 silo.SiloAddress,
                 network.Silence * SilencesUntilClosed,
                 ended

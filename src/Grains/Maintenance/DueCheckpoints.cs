@@ -18,27 +18,15 @@ internal sealed class DueCheckpoints(
     StorageOptions options,
     TimeProvider time,
     ILogger<DueCheckpoints> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
-    protected override ILogger Logger => logger;
+    private CheckpointRate Rate => field ??= new(options.CheckpointBytesPerSecond, Logged, Time);
 
-    protected override async Task RunAsync(CancellationToken stopping)
-    {
-        var rate = new CheckpointRate(options.CheckpointBytesPerSecond, Logged, time);
-        using var timer = new SharedTimer(options.MaintenanceInterval, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-        {
-            try
-            {
-                await WriteAsync(() => rate.BytesPerSecond, stopping);
-            }
-            catch (Exception exception) when (!stopping.IsCancellationRequested)
-            {
-                // A range that is deleted during the round must not prevent the checkpoints of others.
-                RangeMaintenanceLog.RoundFailed(logger, exception);
-            }
-        }
-    }
+    protected override TimeSpan Period => options.MaintenanceInterval;
+
+    protected override Task RoundAsync(CancellationToken stopping) => WriteAsync(() => Rate.BytesPerSecond, stopping);
+
+    protected override void LogFailure(Exception exception) => RangeMaintenanceLog.RoundFailed(Logger, exception);
 
     private async Task WriteAsync(Func<long> bytesPerSecond, CancellationToken stopping)
     {

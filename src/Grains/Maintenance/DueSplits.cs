@@ -22,7 +22,7 @@ internal sealed class DueSplits(
     RangeSplits splits,
     TimeProvider time,
     ILogger<DueSplits> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     /// <summary>A key with this part of a range's requests keeps it from being split.</summary>
     public const double MostOfOneKey = 0.5;
@@ -38,29 +38,20 @@ internal sealed class DueSplits(
 
     private readonly Dictionary<RangeId, long> _busySince = [];
     private readonly Dictionary<RangeId, long> _failed = [];
-    private (long At, TimeSpan Used) _last;
+    private (long At, TimeSpan Used) _last = (time.GetTimestamp(), Environment.CpuUsage.TotalTime);
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task StoppedAsync()
     {
-        _last = (time.GetTimestamp(), Environment.CpuUsage.TotalTime);
-        using var timer = new SharedTimer(Round, time);
-        try
-        {
-            while (await timer.WaitForNextTickAsync(stopping))
-                await LookAsync(stopping);
-        }
-        finally
-        {
-            RequestsPerSecond.TryRemove(node.DataDirectory, out _);
-        }
+        RequestsPerSecond.TryRemove(node.DataDirectory, out _);
+        return Task.CompletedTask;
     }
 
-    private async Task LookAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        var now = (At: time.GetTimestamp(), Used: Environment.CpuUsage.TotalTime);
-        var cores = (now.Used - _last.Used) / time.GetElapsedTime(_last.At, now.At);
+        var now = (At: Time.GetTimestamp(), Used: Environment.CpuUsage.TotalTime);
+        var cores = (now.Used - _last.Used) / Time.GetElapsedTime(_last.At, now.At);
         _last = now;
         var rates = local
             .All.Where(leader => leader is { IsStopped: false, HasLease: true })
@@ -82,7 +73,7 @@ internal sealed class DueSplits(
             else if (!_busySince.TryGetValue(leader.Range, out var since))
                 _busySince[leader.Range] = now.At;
             else if (
-                time.GetElapsedTime(since, now.At) >= node.SplitAfter
+                Time.GetElapsedTime(since, now.At) >= node.SplitAfter
                 && leader.Heat is { Share: < MostOfOneKey } heat
             )
                 await SplitAsync(leader, heat.Middle.ToArray(), "busy", stopping);
@@ -122,7 +113,7 @@ internal sealed class DueSplits(
         CancellationToken stopping
     )
     {
-        if (_failed.TryGetValue(leader.Range, out var failed) && time.GetElapsedTime(failed) < pause)
+        if (_failed.TryGetValue(leader.Range, out var failed) && Time.GetElapsedTime(failed) < pause)
             return;
         if (
             meta.Current is not { } snapshot
@@ -133,15 +124,15 @@ internal sealed class DueSplits(
 
         try
         {
-            DueSplitsLog.Splitting(logger, leader.Range, why);
+            DueSplitsLog.Splitting(Logger, leader.Range, why);
             await splits.SplitAsync(leader, key, stopping).WaitAsync(stopping);
             _busySince.Remove(leader.Range);
         }
         catch (Exception exception)
             when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
-            _failed[leader.Range] = time.GetTimestamp();
-            DueSplitsLog.NotSplit(logger, leader.Range, exception.Message);
+            _failed[leader.Range] = Time.GetTimestamp();
+            DueSplitsLog.NotSplit(Logger, leader.Range, exception.Message);
         }
     }
 }

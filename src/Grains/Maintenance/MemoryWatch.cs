@@ -19,7 +19,7 @@ internal sealed class MemoryWatch(
     MetaCache meta,
     TimeProvider time,
     ILogger<MemoryWatch> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private const double FullHeapShare = 0.85;
 
@@ -41,24 +41,22 @@ internal sealed class MemoryWatch(
     private long? _loggedAt;
     private long _collectedAt;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override bool BeginsAtOnce => true;
+
+    protected override Task RoundAsync(CancellationToken stopping)
     {
-        using var meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
-        Observe(meter);
-        using var timer = new SharedTimer(Round, time);
-        do
-        {
-            _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.KnowsMemoryFull) != true;
-            LookAtHeap();
-            LogChange();
-            ReportSwallowed();
-        } while (await timer.WaitForNextTickAsync(stopping));
+        _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.KnowsMemoryFull) != true;
+        LookAtHeap();
+        LogChange();
+        ReportSwallowed();
+        return Task.CompletedTask;
     }
 
-    private void Observe(Meter meter)
+    protected override Meter CreateMeter()
     {
+        var meter = NodeMeter.Create(node);
         meter.CreateObservableGauge(
             "graindb.memory.used",
             () =>
@@ -82,6 +80,7 @@ internal sealed class MemoryWatch(
             "{node}",
             "1 while the node's memory is full and writes are refused."
         );
+        return meter;
     }
 
     /// <summary>
@@ -93,9 +92,9 @@ internal sealed class MemoryWatch(
         var (blocking, background) = (GC.GetGCMemoryInfo(GCKind.FullBlocking), GC.GetGCMemoryInfo(GCKind.Background));
         _memory.IsHeapFull =
             blocking.Index > background.Index ? IsNearLimit(blocking) : _memory.IsHeapFull && IsNearLimit(background);
-        if (!_memory.IsHeapFull || time.GetElapsedTime(_collectedAt) < CollectInterval)
+        if (!_memory.IsHeapFull || Time.GetElapsedTime(_collectedAt) < CollectInterval)
             return;
-        _collectedAt = time.GetTimestamp();
+        _collectedAt = Time.GetTimestamp();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
     }
 
@@ -105,14 +104,14 @@ internal sealed class MemoryWatch(
     private void LogChange()
     {
         var reason = _memory.FullReason;
-        if (reason is not null && (_loggedAt is not { } last || time.GetElapsedTime(last) >= Reminder))
+        if (reason is not null && (_loggedAt is not { } last || Time.GetElapsedTime(last) >= Reminder))
         {
-            MemoryWatchLog.Full(logger, reason);
-            _loggedAt = time.GetTimestamp();
+            MemoryWatchLog.Full(Logger, reason);
+            _loggedAt = Time.GetTimestamp();
         }
         else if (reason is null && _loggedAt is not null)
         {
-            MemoryWatchLog.HasRoom(logger, _memory.UsedBytes, _memory.BudgetBytes);
+            MemoryWatchLog.HasRoom(Logger, _memory.UsedBytes, _memory.BudgetBytes);
             _loggedAt = null;
         }
     }
@@ -122,7 +121,7 @@ internal sealed class MemoryWatch(
         var count = OutOfMemory.TakeSwallowed();
         Swallowed.Add(count);
         if (count > 0)
-            MemoryWatchLog.Swallowed(logger, count);
+            MemoryWatchLog.Swallowed(Logger, count);
     }
 }
 

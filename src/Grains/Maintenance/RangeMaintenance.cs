@@ -25,31 +25,20 @@ internal sealed class RangeMaintenance(
     StorageOptions options,
     TimeProvider time,
     ILogger<RangeMaintenance> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => options.MaintenanceInterval;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(options.MaintenanceInterval, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-        {
-            try
-            {
-                await CollectGarbageAsync(stopping);
-                foreach (var eventual in replicas.Open.Select(slot => slot.Logged).OfType<EventualReplica>())
-                    eventual.ExpireRequests();
-                await UnloadAsync(stopping);
-                idleGarbage.WakeOne();
-            }
-            catch (Exception exception)
-                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-            {
-                // A range that is deleted during the round must not prevent the maintenance of others.
-                RangeMaintenanceLog.RoundFailed(logger, exception);
-            }
-        }
+        await CollectGarbageAsync(stopping);
+        foreach (var eventual in replicas.Open.Select(slot => slot.Logged).OfType<EventualReplica>())
+            eventual.ExpireRequests();
+        await UnloadAsync(stopping);
+        idleGarbage.WakeOne();
     }
+
+    protected override void LogFailure(Exception exception) => RangeMaintenanceLog.RoundFailed(Logger, exception);
 
     /// <summary>One round of collection over all loaded replicas.</summary>
     public async Task CollectGarbageAsync(CancellationToken stopping)
@@ -69,7 +58,7 @@ internal sealed class RangeMaintenance(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                RangeMaintenanceLog.CollectionFailed(logger, exception, slot.Range);
+                RangeMaintenanceLog.CollectionFailed(Logger, exception, slot.Range);
             }
         }
     }

@@ -37,7 +37,7 @@ internal sealed class ReplicaCare(
     IGrainFactory grains,
     TimeProvider time,
     ILogger<ReplicaCare> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan PauseBetweenAttempts = TimeSpan.FromSeconds(1);
@@ -57,19 +57,18 @@ internal sealed class ReplicaCare(
     private readonly ConcurrentDictionary<RangeId, bool> _silent = new();
     private long _lastSearch;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Round, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-        {
-            Guard(NoteSilos);
-            foreach (var slot in host.Open)
-                Guard(() => Maintain(slot.Range, slot, stopping));
-            Guard(WakeRanges);
-        }
+        Guard(NoteSilos);
+        foreach (var slot in host.Open)
+            Guard(() => Maintain(slot.Range, slot, stopping));
+        Guard(WakeRanges);
+        return Task.CompletedTask;
     }
+
+    protected override void LogFailure(Exception exception) => ReplicaHostLog.RoundFailed(Logger, exception);
 
     private void Guard(Action work)
     {
@@ -79,7 +78,7 @@ internal sealed class ReplicaCare(
         }
         catch (Exception exception)
         {
-            ReplicaHostLog.RoundFailed(logger, exception);
+            ReportFailure(exception);
         }
     }
 
@@ -118,7 +117,7 @@ internal sealed class ReplicaCare(
         )
         {
             if (_silent.TryAdd(range, true))
-                ReplicaHostLog.Standing(logger, range);
+                ReplicaHostLog.Standing(Logger, range);
             handover.AskAsync(range, node.Name, CancellationToken.None).Ignore();
         }
     }
@@ -166,7 +165,7 @@ internal sealed class ReplicaCare(
     /// </summary>
     private void StepDown(RangeId range, RangeLeader leader, CancellationToken stopping)
     {
-        ReplicaHostLog.GivingUp(logger, range);
+        ReplicaHostLog.GivingUp(Logger, range);
         var next = live.FirstToLead((meta.Find(range)?.Nodes ?? []).Where(name => name != node.Name));
         if (next is null)
             _ = leader.DisposeAsync().AsTask();
@@ -182,8 +181,8 @@ internal sealed class ReplicaCare(
     /// </summary>
     private void WakeRanges()
     {
-        var now = time.GetTimestamp();
-        if (meta.Current is not { } snapshot || time.GetElapsedTime(_lastSearch, now) < PauseBetweenAttempts)
+        var now = Time.GetTimestamp();
+        if (meta.Current is not { } snapshot || Time.GetElapsedTime(_lastSearch, now) < PauseBetweenAttempts)
             return;
         _lastSearch = now;
         Forget(snapshot);
@@ -240,8 +239,8 @@ internal sealed class ReplicaCare(
     /// <summary>Limits the attempts for a range to one per pause.</summary>
     private bool MayTry(RangeId range)
     {
-        var now = time.GetTimestamp();
-        if (_lastAttempt.TryGetValue(range, out var last) && time.GetElapsedTime(last, now) < PauseBetweenAttempts)
+        var now = Time.GetTimestamp();
+        if (_lastAttempt.TryGetValue(range, out var last) && Time.GetElapsedTime(last, now) < PauseBetweenAttempts)
             return false;
         _lastAttempt[range] = now;
         return true;
@@ -300,7 +299,7 @@ internal sealed class ReplicaCare(
             await meta.RefreshAsync(stopping);
             if (leader.IsStopped || FindPreferredLeader(leader) is not { } preferred)
                 return;
-            ReplicaHostLog.HandingOver(logger, leader.Range, preferred);
+            ReplicaHostLog.HandingOver(Logger, leader.Range, preferred);
             await handover.RunAsync(leader, preferred, stopping);
         }
         catch (GrainDbException)
@@ -310,7 +309,7 @@ internal sealed class ReplicaCare(
         catch (Exception exception)
             when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
         {
-            ReplicaHostLog.RoundFailed(logger, exception);
+            ReportFailure(exception);
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class WideRanges(
     LeaderHandover handover,
     TimeProvider time,
     ILogger<WideRanges> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private const int MaxCampaignsPerRound = 64;
 
@@ -44,8 +44,6 @@ internal sealed class WideRanges(
     private bool _hasSaveFailed;
 
     private sealed record View(MetaSnapshot Snapshot, FrozenDictionary<RangeId, RangeDescriptor> Ranges);
-
-    protected override ILogger Logger => logger;
 
     /// <summary>The ranges that span regions and have a voter or a reader on this node.</summary>
     private FrozenDictionary<RangeId, RangeDescriptor> Here
@@ -66,25 +64,25 @@ internal sealed class WideRanges(
     /// <summary>Whether this node's replica of a range must stay in memory.</summary>
     public bool StaysLoaded(RangeId range) => Here.ContainsKey(range);
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override TimeSpan Period => Round;
+
+    protected override Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Round, time);
-        try
+        if (Here is { Count: > 0 } ranges)
         {
-            for (var round = 0L; await timer.WaitForNextTickAsync(stopping); round++)
-            {
-                if (Here is not { Count: > 0 } ranges)
-                    continue;
-                Wake(ranges.Values);
-                if (round % RoundsPerSave == 0)
-                    SaveHints();
-            }
-        }
-        finally
-        {
-            if (Here.Count > 0)
+            Wake(ranges.Values);
+            if (Rounds % RoundsPerSave == 0)
                 SaveHints();
         }
+
+        return Task.CompletedTask;
+    }
+
+    protected override Task StoppedAsync()
+    {
+        if (Here.Count > 0)
+            SaveHints();
+        return Task.CompletedTask;
     }
 
     private static bool SpansRegions(MetaSnapshot snapshot, RangeDescriptor range) =>
@@ -150,7 +148,7 @@ internal sealed class WideRanges(
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             if (!_hasSaveFailed)
-                ReaderChangesLog.HintsNotSaved(logger, exception.Message);
+                ReaderChangesLog.HintsNotSaved(Logger, exception.Message);
             _hasSaveFailed = true;
         }
     }

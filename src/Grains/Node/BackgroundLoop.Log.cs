@@ -5,7 +5,7 @@ namespace GrainDb.Grains.Node;
 /// <summary>Log messages of background loops, with event ids 1090–1099.</summary>
 internal static partial class BackgroundLoopLog
 {
-    [LoggerMessage(1090, LogLevel.Critical, "{Loop} failed and will not run until this node restarts")]
+    [LoggerMessage(1090, LogLevel.Error, "a round of {Loop} failed; the next round continues")]
     public static partial void Failed(ILogger logger, Exception exception, string loop);
 
     [LoggerMessage(1091, LogLevel.Error, "{Loop} ran out of memory and begins again; give the node more memory")]

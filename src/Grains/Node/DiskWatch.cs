@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Node;
 /// happens once for the node, not for each replica.
 /// </summary>
 internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<DiskWatch> logger)
-    : BackgroundLoop
+    : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
 
@@ -19,12 +19,24 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
 
     private long? _loggedAt;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override bool BeginsAtOnce => true;
+
+    protected override Task RoundAsync(CancellationToken stopping)
     {
+        storage.Room.Measure();
+        LogChange(storage.Room);
+        return Task.CompletedTask;
+    }
+
+    protected override void LogFailure(Exception exception) =>
+        DiskWatchLog.Unknown(Logger, storage.Room.Directory, exception.Message);
+
+    protected override Meter CreateMeter()
+    {
+        var meter = NodeMeter.Create(node);
         var room = storage.Room;
-        using var meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
         var directory = new KeyValuePair<string, object?>("directory", room.Directory);
         meter.CreateObservableGauge(
             "graindb.disk.full",
@@ -38,31 +50,19 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
             "By",
             "Free bytes on the disk of the data directory."
         );
-        using var timer = new SharedTimer(Round, time);
-        do
-        {
-            try
-            {
-                room.Measure();
-                LogChange(room);
-            }
-            catch (IOException exception)
-            {
-                DiskWatchLog.Unknown(logger, room.Directory, exception.Message);
-            }
-        } while (await timer.WaitForNextTickAsync(stopping));
+        return meter;
     }
 
     private void LogChange(DiskRoom room)
     {
-        if (room.WhyFull is { } reason && (_loggedAt is not { } last || time.GetElapsedTime(last) >= Reminder))
+        if (room.WhyFull is { } reason && (_loggedAt is not { } last || Time.GetElapsedTime(last) >= Reminder))
         {
-            DiskWatchLog.Full(logger, reason);
-            _loggedAt = time.GetTimestamp();
+            DiskWatchLog.Full(Logger, reason);
+            _loggedAt = Time.GetTimestamp();
         }
         else if (room.WhyFull is null && _loggedAt is not null)
         {
-            DiskWatchLog.HasRoom(logger, room.Directory);
+            DiskWatchLog.HasRoom(Logger, room.Directory);
             _loggedAt = null;
         }
     }

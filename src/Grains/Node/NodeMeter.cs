@@ -11,6 +11,8 @@ internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISil
 {
     private Meter? _meter;
 
+    public static Meter Create(NodeOptions node) => new("GrainDb", version: null, tags: [new("node", node.Name)]);
+
     public void Participate(ISiloLifecycle observer) =>
         observer.Subscribe(GetType().Name, NodeStage.Work, StartAsync, StopAsync);
 
@@ -20,7 +22,7 @@ internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISil
 
     private Task StartAsync(CancellationToken cancellationToken)
     {
-        Observe(_meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]));
+        Observe(_meter = Create(node));
         return Task.CompletedTask;
     }
 

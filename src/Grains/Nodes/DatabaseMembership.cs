@@ -38,7 +38,7 @@ internal sealed class DatabaseMembership(
     SharedSettings settings,
     TimeProvider time,
     ILogger<DatabaseMembership> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan RoundWhileJoining = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RoundWhenJoined = TimeSpan.FromSeconds(1);
@@ -56,51 +56,45 @@ internal sealed class DatabaseMembership(
     /// <summary>Completes when the node becomes ready for the first time.</summary>
     public Task FirstReady => _firstReady.Task;
 
+    private bool IsJoining =>
+        _notReady is not null && meta.Current?.FindNode(node.Name) is not { State: NodeState.Removed };
+
     protected override void OnStopping() => _notReady = "the node is stopping";
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => IsJoining ? RoundWhileJoining : RoundWhenJoined;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override bool BeginsAtOnce => true;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(RoundWhenJoined, time);
-        while (!stopping.IsCancellationRequested)
+        string? notReady;
+        try
         {
-            string? notReady;
-            try
-            {
-                using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-                round.CancelAfter(LongestRound);
-                notReady = await RoundAsync(round.Token);
-            }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception exception)
-            {
-                notReady =
-                    await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
-                    : exception is GrainDbException ? exception.AsDetail()
-                    : $"the meta range does not answer: {exception.WithCauses()}";
-            }
-
-            notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
-            if (notReady != _notReady)
-                DatabaseMembershipLog.Changed(logger, notReady ?? "ready");
-            _notReady = notReady;
-            var isRemoved = meta.Current?.FindNode(node.Name) is { State: NodeState.Removed };
-            if (notReady is not null && !isRemoved)
-            {
-                await Task.Delay(RoundWhileJoining, time, stopping);
-                continue;
-            }
-
-            _firstReady.TrySetResult();
-            await timer.WaitForNextTickAsync(stopping);
+            using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            round.CancelAfter(LongestRound);
+            notReady = await JoinAsync(round.Token);
         }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            return;
+        }
+        catch (Exception exception)
+        {
+            notReady =
+                await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
+                : exception is GrainDbException ? exception.AsDetail()
+                : $"the meta range does not answer: {exception.WithCauses()}";
+        }
+
+        notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
+        if (notReady != _notReady)
+            DatabaseMembershipLog.Changed(Logger, notReady ?? "ready");
+        _notReady = notReady;
+        if (!IsJoining)
+            _firstReady.TrySetResult();
     }
 
-    private async Task<string?> RoundAsync(CancellationToken cancellationToken)
+    private async Task<string?> JoinAsync(CancellationToken cancellationToken)
     {
         var snapshot = await FetchOrCreateAsync(cancellationToken);
         if (storage.Identity.DatabaseId is not { } joined)
@@ -315,7 +309,7 @@ internal sealed class DatabaseMembership(
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             if (_unfinished.GetValueOrDefault(row.Keyspace.Name) != exception.Message)
-                DatabaseMembershipLog.KeyspaceUnfinished(logger, row.Keyspace.Name, exception.Message);
+                DatabaseMembershipLog.KeyspaceUnfinished(Logger, row.Keyspace.Name, exception.Message);
             _unfinished[row.Keyspace.Name] = exception.Message;
             return false;
         }
@@ -329,7 +323,7 @@ internal sealed class DatabaseMembership(
         }
         catch (IOException exception)
         {
-            DatabaseMembershipLog.NotForgotten(logger, exception, range);
+            DatabaseMembershipLog.NotForgotten(Logger, exception, range);
         }
     }
 

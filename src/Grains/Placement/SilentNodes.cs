@@ -18,7 +18,7 @@ internal sealed class SilentNodes(
     IGrainFactory grains,
     TimeProvider time,
     ILogger<SilentNodes> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     /// <summary>Rounds without an answer after which requests go around a node, where that ends nothing.</summary>
     private const int RoundsUntilSuspected = 2;
@@ -41,9 +41,9 @@ internal sealed class SilentNodes(
     // before.
     private volatile CancellationTokenSource _alarm = new();
 
-    public bool IsAnySuspected => Volatile.Read(ref _missed).Values.Any(missed => missed >= RoundsUntilSuspected);
+    private readonly Dictionary<SiloAddress, Task> _pings = [];
 
-    protected override ILogger Logger => logger;
+    public bool IsAnySuspected => Volatile.Read(ref _missed).Values.Any(missed => missed >= RoundsUntilSuspected);
 
     public bool IsSuspected(string name) => MissedBy(name) >= RoundsUntilSuspected;
 
@@ -59,7 +59,7 @@ internal sealed class SilentNodes(
         {
             var alarm = _alarm.Token;
             var isSuspected = IsAnySuspected;
-            await Quietly(isSuspected ? call.WaitAsync(Patience, time) : call.WaitAsync(alarm));
+            await Quietly(isSuspected ? call.WaitAsync(Patience, Time) : call.WaitAsync(alarm));
             if (isSuspected && IsAnySuspected && !call.IsCompleted)
                 return true;
         }
@@ -81,33 +81,31 @@ internal sealed class SilentNodes(
     /// <exception cref="TimeoutException">The node is suspected. The call may still reach it.</exception>
     public Task<T> UnlessSuspectedAsync<T>(string name, Task<T> call) => UnlessAsync(name, RoundsUntilSuspected, call);
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override TimeSpan Period => Continuous;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        var pings = new Dictionary<SiloAddress, Task>();
-        while (true)
+        var others = live.Names()
+            .Where(name => name != node.Name)
+            .Select(name => (Name: name, Silo: live.FindNear(name)))
+            .Where(other => other.Silo is not null)
+            .ToList();
+        foreach (var gone in _pings.Keys.Except(others.Select(other => other.Silo!)).ToList())
         {
-            var others = live.Names()
-                .Where(name => name != node.Name)
-                .Select(name => (Name: name, Silo: live.FindNear(name)))
-                .Where(other => other.Silo is not null)
-                .ToList();
-            foreach (var gone in pings.Keys.Except(others.Select(other => other.Silo!)).ToList())
-            {
-                pings.Remove(gone);
-                ImmutableInterlocked.TryRemove(ref _missed, gone, out _);
-            }
-
-            foreach (var (name, silo) in others)
-            {
-                ImmutableInterlocked.AddOrUpdate(ref _missed, silo!, 0, static (_, missed) => missed + 1);
-                if (pings.GetValueOrDefault(silo!) is null or { IsCompleted: true })
-                    pings[silo!] = PingAsync(name, silo!);
-            }
-
-            if (IsAnySuspected)
-                await Interlocked.Exchange(ref _alarm, new()).CancelAsync();
-            await Task.Delay(Round, time, stopping);
+            _pings.Remove(gone);
+            ImmutableInterlocked.TryRemove(ref _missed, gone, out _);
         }
+
+        foreach (var (name, silo) in others)
+        {
+            ImmutableInterlocked.AddOrUpdate(ref _missed, silo!, 0, static (_, missed) => missed + 1);
+            if (_pings.GetValueOrDefault(silo!) is null or { IsCompleted: true })
+                _pings[silo!] = PingAsync(name, silo!);
+        }
+
+        if (IsAnySuspected)
+            await Interlocked.Exchange(ref _alarm, new()).CancelAsync();
+        await Task.Delay(Round, Time, stopping);
     }
 
     private static ConfiguredTaskAwaitable Quietly(Task task) =>

@@ -24,13 +24,11 @@ internal sealed class SplitFilling(
     IGrainFactory grains,
     TimeProvider time,
     ILogger<SplitFilling> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RoundWhenFilled = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
-
-    protected override ILogger Logger => logger;
 
     /// <summary>
     /// Whether a replica may remove the upper part: the new range is led, or gone again, and no range needs the keys
@@ -45,24 +43,25 @@ internal sealed class SplitFilling(
             .FindDependents(replica)
             .Any(dependent => dependent.End is null || split.Key.Span.SequenceCompareTo(dependent.End) < 0);
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    private readonly Dictionary<RangeId, Task> _running = [];
+
+    protected override TimeSpan Period => Continuous;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        var running = new Dictionary<RangeId, Task>();
-        await foreach (var range in host.Splits.ReadAllAsync(stopping))
-        {
-            // One after the other: the replica may just have been opened again.
-            var before = running.GetValueOrDefault(range) ?? Task.CompletedTask;
-            running[range] = Task.Run(
-                async () =>
-                {
-                    await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    await FinishSplitsAsync(range, stopping);
-                },
-                CancellationToken.None
-            );
-            foreach (var ended in running.Where(task => task.Value.IsCompleted).Select(task => task.Key).ToList())
-                running.Remove(ended);
-        }
+        var range = await host.Splits.ReadAsync(stopping);
+        // One after the other: the replica may just have been opened again.
+        var before = _running.GetValueOrDefault(range) ?? Task.CompletedTask;
+        _running[range] = Task.Run(
+            async () =>
+            {
+                await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await FinishSplitsAsync(range, stopping);
+            },
+            CancellationToken.None
+        );
+        foreach (var ended in _running.Where(task => task.Value.IsCompleted).Select(task => task.Key).ToList())
+            _running.Remove(ended);
     }
 
     private async Task FinishSplitsAsync(RangeId range, CancellationToken stopping)
@@ -78,7 +77,7 @@ internal sealed class SplitFilling(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                SplitFillingLog.NotFilled(logger, split.Head.Right, range, exception.Message);
+                SplitFillingLog.NotFilled(Logger, split.Head.Right, range, exception.Message);
                 pause = PauseAfterFailure;
             }
 
@@ -90,7 +89,7 @@ internal sealed class SplitFilling(
                 && await Task.Run(() => old.TryFinish(split), CancellationToken.None)
             )
                 continue;
-            await Task.Delay(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -105,16 +104,16 @@ internal sealed class SplitFilling(
         var (replica, isLost) = await host.FindAsync(right, entry.Id, byLeader: false);
         if (replica is not { IsUnfilled: true })
             return replica is not null || isLost;
-        var started = time.GetTimestamp();
+        var started = Time.GetTimestamp();
         if (!await Task.Run(() => replica.TryFill(old, split, stopping), stopping))
             return false;
         copies.Finish(right);
         SplitFillingLog.Filled(
-            logger,
+            Logger,
             right,
             old.Range,
             replica.Replica.GetFigures().PayloadBytes,
-            (long)time.GetElapsedTime(started).TotalMilliseconds
+            (long)Time.GetElapsedTime(started).TotalMilliseconds
         );
         grains.GetGrain<IKeyRangeGrain>(right.Value).WakeAsync().Ignore();
         return true;

@@ -13,7 +13,7 @@ internal sealed class LeaderTicks(
     ReplicationOptions options,
     TimeProvider time,
     ILogger<LeaderTicks> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     /// <summary>Ticks per heartbeat interval.</summary>
     private const int PerHeartbeat = 4;
@@ -24,40 +24,43 @@ internal sealed class LeaderTicks(
     /// <summary>A leader without requests for this long has nothing to do but its heartbeats.</summary>
     private static readonly TimeSpan QuietAfter = TimeSpan.FromMilliseconds(300);
 
+    private long _sinceHeartbeats = time.GetTimestamp();
+    private bool _hasWork = true;
+
+    /// <summary>A longer pause would let leases expire.</summary>
+    protected override TimeSpan LongestBackoff => options.HeartbeatInterval / 2;
+
     /// <summary>Leaders need their ticks until the node has stopped.</summary>
     protected override int Stage => NodeStage.Storage;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period =>
+        _hasWork ? options.HeartbeatInterval / PerHeartbeat : options.HeartbeatInterval;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(options.HeartbeatInterval / PerHeartbeat, time);
-        var sinceHeartbeats = time.GetTimestamp();
-        while (await timer.WaitForNextTickAsync(stopping))
+        var (now, hasWork) = (Time.GetTimestamp(), false);
+        var isHeartbeat = Time.GetElapsedTime(_sinceHeartbeats, now) >= options.HeartbeatInterval * HeartbeatDue;
+        if (isHeartbeat)
+            _sinceHeartbeats = now;
+        foreach (var slot in host.Open)
         {
-            var (now, hasWork) = (time.GetTimestamp(), false);
-            var isHeartbeat = time.GetElapsedTime(sinceHeartbeats, now) >= options.HeartbeatInterval * HeartbeatDue;
-            if (isHeartbeat)
-                sinceHeartbeats = now;
-            foreach (var slot in host.Open)
+            if (slot.Leader is not { } leader)
+                continue;
+            var isQuiet = leader.IdleFor > QuietAfter;
+            hasWork |= !isQuiet;
+            if (isQuiet && !isHeartbeat)
+                continue;
+            try
             {
-                if (slot.Leader is not { } leader)
-                    continue;
-                var isQuiet = leader.IdleFor > QuietAfter;
-                hasWork |= !isQuiet;
-                if (isQuiet && !isHeartbeat)
-                    continue;
-                try
-                {
-                    leader.Tick();
-                }
-                catch (Exception exception)
-                {
-                    ReplicaHostLog.TickFailed(logger, exception, leader.Range); // the other leaders need their ticks
-                }
+                leader.Tick();
             }
-
-            timer.Period = hasWork ? options.HeartbeatInterval / PerHeartbeat : options.HeartbeatInterval;
+            catch (Exception exception)
+            {
+                ReplicaHostLog.TickFailed(Logger, exception, leader.Range); // the other leaders need their ticks
+            }
         }
+
+        _hasWork = hasWork;
+        return Task.CompletedTask;
     }
 }

@@ -15,15 +15,13 @@ internal sealed class BuiltInSagas(
     SagaDefinitions definitions,
     TimeProvider time,
     ILogger<BuiltInSagas> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private readonly Channel<bool> _replaced = Channel.CreateBounded<bool>(1);
     private long? _history;
-
-    protected override ILogger Logger => logger;
 
     /// <summary>
     /// Stores the definitions again if a restore or a forced failover may have lost them. One caller at a time.
@@ -37,10 +35,12 @@ internal sealed class BuiltInSagas(
         _history = history;
     }
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override TimeSpan Period => Continuous;
+
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        do await StoreAsync(stopping);
-        while (await _replaced.Reader.ReadAsync(stopping));
+        await StoreAsync(stopping);
+        await _replaced.Reader.ReadAsync(stopping);
     }
 
     private async Task StoreAsync(CancellationToken stopping)
@@ -57,11 +57,11 @@ internal sealed class BuiltInSagas(
                     break;
                 if (answer.Failure.Code == ErrorCode.SagaDefinitionExists)
                 {
-                    SagasLog.NotStored(logger, definition.Name, definition.Version, answer.Failure.Detail);
+                    SagasLog.NotStored(Logger, definition.Name, definition.Version, answer.Failure.Detail);
                     break;
                 }
 
-                await Task.Delay(Pause, time, stopping);
+                await Task.Delay(Pause, Time, stopping);
             }
         }
     }

@@ -30,7 +30,7 @@ internal sealed class SagaSupervisor(
     IGrainFactory grains,
     DatabaseTime time,
     ILogger<SagaSupervisor> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -41,7 +41,6 @@ internal sealed class SagaSupervisor(
     private const int RowsPerPage = 500;
     private const int WakesAtOnce = 32;
 
-    private Meter? _meter;
     private volatile Counts _counts = new(0, 0, 0);
     private HashSet<string> _lastNodes = [];
     private HashSet<RangeId> _lastRanges = [];
@@ -49,11 +48,18 @@ internal sealed class SagaSupervisor(
     /// <summary>Sagas that have not ended and are past their deadline, in the ranges that this node leads.</summary>
     public int Overdue => _counts.Overdue;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Continuous;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var meter = _meter = new Meter("GrainDb", version: null, tags: [new("node", node.Name)]);
+        var began = Time.GetTimestamp();
+        await SuperviseRangesAsync(stopping);
+        await new SupervisionPause(Time, MayHaveLostSagas).WaitAsync(Time.GetElapsedTime(began), stopping);
+    }
+
+    protected override Meter CreateMeter()
+    {
+        var meter = NodeMeter.Create(node);
         meter.CreateObservableGauge(
             "graindb.saga.live",
             () => _counts.Live,
@@ -72,19 +78,14 @@ internal sealed class SagaSupervisor(
             "{saga}",
             "Sagas that have not ended and are past their deadline, in the ranges that this node leads."
         );
-        var pause = new SupervisionPause(time, () =>
-            HasNodesChanged(LiveNames())
-            || homes
-                .Keyspaces.SelectMany(map => map.Ranges)
-                .Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id))
-        );
-        while (!stopping.IsCancellationRequested)
-        {
-            var began = time.GetTimestamp();
-            await RoundAsync(stopping);
-            await pause.WaitAsync(time.GetElapsedTime(began), stopping);
-        }
+        return meter;
     }
+
+    private bool MayHaveLostSagas() =>
+        HasNodesChanged(LiveNames())
+        || homes
+            .Keyspaces.SelectMany(map => map.Ranges)
+            .Any(range => local.Find(range.Id) is not null && !_lastRanges.Contains(range.Id));
 
     private HashSet<string> LiveNames() => live.Names().ToHashSet(StringComparer.Ordinal);
 
@@ -94,7 +95,7 @@ internal sealed class SagaSupervisor(
     /// Wakes due sagas at once if a node joined or left, or if this node has just begun to lead the range: their
     /// activations may be lost.
     /// </summary>
-    private async Task RoundAsync(CancellationToken stopping)
+    private async Task SuperviseRangesAsync(CancellationToken stopping)
     {
         var nodes = LiveNames();
         var isChanged = HasNodesChanged(nodes);
@@ -127,7 +128,7 @@ internal sealed class SagaSupervisor(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                SagasLog.NotSupervised(logger, exception, range.Id);
+                SagasLog.NotSupervised(Logger, exception, range.Id);
             }
         }
 
@@ -175,7 +176,7 @@ internal sealed class SagaSupervisor(
                     rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward),
                     0
                 );
-                var overdue = time.GetUtcNow() - patience;
+                var overdue = Time.GetUtcNow() - patience;
                 await Parallel.ForEachAsync(
                     rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
                     new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
@@ -206,7 +207,7 @@ internal sealed class SagaSupervisor(
                     stopping
                 );
                 if (definition?.Deadline is { } deadline)
-                    overdue += sagas.Count(row => row.StartedAt + deadline < time.GetUtcNow());
+                    overdue += sagas.Count(row => row.StartedAt + deadline < Time.GetUtcNow());
             }
             catch (InvalidDataException)
             {
@@ -225,7 +226,7 @@ internal sealed class SagaSupervisor(
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
-            SagasLog.NotWoken(logger, saga, exception.Message); // the next round tries again
+            SagasLog.NotWoken(Logger, saga, exception.Message); // the next round tries again
         }
     }
 
@@ -240,7 +241,7 @@ internal sealed class SagaSupervisor(
             }
             catch (JsonException exception)
             {
-                SagasLog.UnreadableIndex(logger, exception, range);
+                SagasLog.UnreadableIndex(Logger, exception, range);
             }
         }
 

@@ -36,7 +36,7 @@ internal sealed class SagaSweep(
     CallRecords records,
     DatabaseTime time,
     ILogger<SagaSweep> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private const int SagasPerPage = 50;
 
@@ -44,18 +44,11 @@ internal sealed class SagaSweep(
     private static readonly TimeSpan ShortestPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period =>
+        TimeSpan.FromTicks(Math.Clamp(node.SagaRetention.Ticks / 10, ShortestPause.Ticks, LongestPause.Ticks));
 
-    protected override async Task RunAsync(CancellationToken stopping)
-    {
-        var pause =
-            node.SagaRetention / 10 is var tenth && tenth < ShortestPause ? ShortestPause
-            : tenth < LongestPause ? tenth
-            : LongestPause;
-        using var timer = new SharedTimer(pause, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-            await SweepAsync(time.GetUtcNow(), node.SagaRetention, stopping);
-    }
+    protected override Task RoundAsync(CancellationToken stopping) =>
+        SweepAsync(Time.GetUtcNow(), node.SagaRetention, stopping);
 
     /// <summary>Sweeps once through the ranges that this node leads.</summary>
     public async Task SweepAsync(DateTimeOffset now, TimeSpan retention, CancellationToken stopping)
@@ -72,7 +65,7 @@ internal sealed class SagaSweep(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                SagasLog.NotSwept(logger, exception, range.Id);
+                SagasLog.NotSwept(Logger, exception, range.Id);
             }
         }
     }
@@ -166,7 +159,7 @@ internal sealed class SagaSweep(
     private void Report(string saga, Failure failure)
     {
         if (failure.Code != ErrorCode.RegionUnreachable)
-            SagasLog.NotForgotten(logger, saga, failure.Detail);
+            SagasLog.NotForgotten(Logger, saga, failure.Detail);
     }
 
     /// <summary>
@@ -231,7 +224,7 @@ internal sealed class SagaSweep(
         }
         catch (JsonException exception)
         {
-            SagasLog.UnreadableIndex(logger, exception, range);
+            SagasLog.UnreadableIndex(Logger, exception, range);
             return null;
         }
     }

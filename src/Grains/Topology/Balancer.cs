@@ -30,7 +30,7 @@ internal sealed class Balancer(
     IGrainFactory grains,
     TimeProvider time,
     ILogger<Balancer> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
 
@@ -49,28 +49,14 @@ internal sealed class Balancer(
     private bool _hasWrongNumber;
     private string? _told;
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Round;
 
-    protected override async Task RunAsync(CancellationToken stopping)
-    {
-        using var timer = new SharedTimer(Round, time);
-        while (await timer.WaitForNextTickAsync(stopping))
-        {
-            try
-            {
-                if (meta.Current is { Catalog.IsFresh: false } snapshot)
-                    await RoundAsync(snapshot, stopping);
-            }
-            catch (Exception exception)
-                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-            {
-                BalancerLog.RoundFailed(logger, exception.Message);
-            }
-        }
-    }
+    protected override void LogFailure(Exception exception) => BalancerLog.RoundFailed(Logger, exception.Message);
 
-    private async Task RoundAsync(MetaSnapshot snapshot, CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
+        if (meta.Current is not { Catalog.IsFresh: false } snapshot)
+            return;
         var gone = lost.Observe(snapshot);
         if (snapshot.MayMove)
             await strays.ReportAsync(snapshot, stopping);
@@ -122,7 +108,7 @@ internal sealed class Balancer(
                 Guid.NewGuid().ToString("N"),
                 reason ?? OperationKind.Rebalance,
                 Node: null,
-                time.GetUtcNow()
+                Time.GetUtcNow()
             );
         var plan = reason is null
             ? PlacementPlanner.PlanAfterSplits(snapshot, snapshot.Balancer!.SplitKeyspaces!, sizeOf)
@@ -135,7 +121,7 @@ internal sealed class Balancer(
                 stopping
             ) && plan.Ranges.Any(planned => planned.Moves)
         )
-            BalancerLog.Began(logger, operation.Kind, operation.Id, plan.Ranges.Count(planned => planned.Moves));
+            BalancerLog.Began(Logger, operation.Kind, operation.Id, plan.Ranges.Count(planned => planned.Moves));
         TellWhoKeepsFewReplicas(snapshot);
     }
 
@@ -144,11 +130,11 @@ internal sealed class Balancer(
     {
         var basis = PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost);
         if (basis != _basis)
-            (_basis, _basisSince) = (basis, time.GetTimestamp());
+            (_basis, _basisSince) = (basis, Time.GetTimestamp());
         if (basis.Length == 0 || snapshot.KeyspaceRows.Any(row => row.State == KeyspaceState.Creating))
             return null;
         if (basis != snapshot.Balancer?.Basis)
-            return time.GetElapsedTime(_basisSince) < node.BalanceAfter ? null
+            return Time.GetElapsedTime(_basisSince) < node.BalanceAfter ? null
                 : snapshot.Lost.Count > 0 ? OperationKind.Repair
                 : OperationKind.Rebalance;
         if (snapshot.Balancer.IsPartial)
@@ -171,8 +157,8 @@ internal sealed class Balancer(
         )
             return false;
         if (snapshot.Catalog.NextRangeId != _nextRange)
-            (_nextRange, _nextRangeSince) = (snapshot.Catalog.NextRangeId, time.GetTimestamp());
-        return time.GetElapsedTime(_nextRangeSince) >= node.BalanceAfter
+            (_nextRange, _nextRangeSince) = (snapshot.Catalog.NextRangeId, Time.GetTimestamp());
+        return Time.GetElapsedTime(_nextRangeSince) >= node.BalanceAfter
             && !snapshot.Splits.Any()
             && snapshot.KeyspaceRows.All(row => row.State != KeyspaceState.Creating)
             && snapshot.Operations.All(operation => operation.State != OperationState.Running)
@@ -189,7 +175,7 @@ internal sealed class Balancer(
         )
             return;
         _told = names;
-        BalancerLog.FewReplicas(logger, names);
+        BalancerLog.FewReplicas(Logger, names);
     }
 
     private async Task<bool> TryEndAsync(MetaSnapshot snapshot, CancellationToken stopping)
@@ -201,7 +187,7 @@ internal sealed class Balancer(
             )
             .ToList();
         changes.AddRange(
-            done.Select(operation => OperationRows.End(snapshot, operation, OperationState.Done, time.GetUtcNow()))
+            done.Select(operation => OperationRows.End(snapshot, operation, OperationState.Done, Time.GetUtcNow()))
         );
 
         // What ended operations left behind goes one round later, because an operation ends with the sums of its moves.
@@ -219,7 +205,7 @@ internal sealed class Balancer(
             return false;
         foreach (var view in done.Select(operation => OperationRows.View(snapshot, operation, waitingFor: null)))
         {
-            BalancerLog.Ended(logger, view.Kind, view.Id, view.Ranges, view.MovedBytes, view.ForecastBytes);
+            BalancerLog.Ended(Logger, view.Kind, view.Id, view.Ranges, view.MovedBytes, view.ForecastBytes);
             BalancerInstruments.Moved.Add(view.MovedBytes);
             BalancerInstruments.Forecast.Add(view.ForecastBytes);
         }

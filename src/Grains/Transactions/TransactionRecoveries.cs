@@ -15,16 +15,17 @@ internal sealed class TransactionRecoveries(
     TransactionRecovery recovery,
     TransactionRegions regions,
     CoordinatorRoutes coordinators,
+    TimeProvider time,
     ILogger<TransactionRecoveries> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private const int MaxAtOnce = 16;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Continuous;
 
-    protected override Task RunAsync(CancellationToken stopping) =>
+    protected override Task RoundAsync(CancellationToken stopping) =>
         Task.WhenAll(Enumerable.Range(0, MaxAtOnce).Select(_ => WorkAsync(stopping)));
 
     private async Task WorkAsync(CancellationToken stopping)
@@ -44,7 +45,7 @@ internal sealed class TransactionRecoveries(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
-                TransactionsLog.NotRecovered(logger, exception, report.Transaction);
+                TransactionsLog.NotRecovered(Logger, exception, report.Transaction);
             }
             finally
             {
@@ -74,7 +75,7 @@ internal sealed class TransactionRecoveries(
             );
         if (decision is { } found)
             TransactionsLog.Recovered(
-                logger,
+                Logger,
                 report.Transaction,
                 found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}"
             );
@@ -93,7 +94,7 @@ internal sealed class TransactionRecoveries(
                 report.Participants[0]
             )
         )
-            TransactionsLog.Finished(logger, report.Transaction, report.Commit);
+            TransactionsLog.Finished(Logger, report.Transaction, report.Commit);
         reports.Done(report);
     }
 }

@@ -14,20 +14,16 @@ internal sealed class OwnDeathWatch(
     SiloLoss loss,
     TimeProvider time,
     ILogger<OwnDeathWatch> logger
-) : BackgroundLoop
+) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    protected override ILogger Logger => logger;
+    protected override TimeSpan Period => Interval;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override async Task RoundAsync(CancellationToken stopping)
     {
-        using var timer = new SharedTimer(Interval, time);
-        while (!loss.Reason.IsCompleted && await timer.WaitForNextTickAsync(stopping))
-        {
-            if (!await IsReadyAsync(stopping))
-                await OverlappingAttempts.UntilAsync(IsDecidedAsync, time, stopping);
-        }
+        if (!loss.Reason.IsCompleted && !await IsReadyAsync(stopping))
+            await OverlappingAttempts.UntilAsync(IsDecidedAsync, Time, stopping);
     }
 
     private async Task<bool> IsReadyAsync(CancellationToken cancellationToken) =>

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 
@@ -10,67 +11,76 @@ public sealed class BackgroundLoopTests
     [Theory]
     [InlineData(typeof(InvalidOperationException))]
     [InlineData(typeof(TaskCanceledException))] // of a call that was given up, and not of the loop
-    public async Task ALoopThatEndsByAnErrorSaysSo(Type kind)
+    public async Task ALoopContinuesAfterFailedRoundsAndCountsEachButLogsOne(Type kind)
     {
         var error = (Exception)Activator.CreateInstance(kind)!;
-        using var loop = new Loop(_listener, _ => throw error);
-        var lifecycle = new Lifecycle(loop);
+        var counted = 0L;
+        using var meters = new MeterListener();
+        meters.InstrumentPublished = (instrument, listener) =>
+        {
+            if (instrument.Name == "graindb.loop.failures")
+                listener.EnableMeasurementEvents(instrument);
+        };
+        meters.SetMeasurementEventCallback<long>(
+            (_, count, tags, _) =>
+            {
+                if (tags[0].Value is nameof(Loop))
+                    counted += count;
+            }
+        );
+        meters.Start();
 
-        await lifecycle.StartAsync();
-        var (id, level, text, exception) = await _listener.Heard.Task;
-        await lifecycle.StopAsync();
+        await RunAsync(error, error);
 
-        Assert.Equal((1090, LogLevel.Critical, error), (id, level, exception));
+        var (id, text, exception) = Assert.Single(_listener.Heard);
+        Assert.Equal((1090, error, 2), (id, exception, counted));
         Assert.Contains(nameof(Loop), text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task ALoopThatRanOutOfMemoryBeginsAgain()
+    public async Task ALackOfMemoryIsLoggedAlsoRightAfterAnotherFailure()
     {
-        var (runs, again) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        using var loop = new Loop(_listener, _ =>
-            ++runs == 1 ? throw new InsufficientMemoryException() : Task.FromResult(again.TrySetResult())
-        );
-        var lifecycle = new Lifecycle(loop);
+        await RunAsync(new InvalidOperationException(), new InsufficientMemoryException());
 
-        await lifecycle.StartAsync();
-
-        Assert.Equal(1091, (await _listener.Heard.Task).Id);
-        await again.Task;
-        await lifecycle.StopAsync();
+        Assert.Equal([1090, 1091], _listener.Heard.Select(entry => entry.Id));
     }
 
     [Fact]
     public async Task ALoopThatIsStoppedSaysNothing()
     {
-        using var loop = new Loop(_listener, stopping => Task.Delay(Timeout.Infinite, stopping));
-        var lifecycle = new Lifecycle(loop);
+        await RunAsync();
 
-        await lifecycle.StartAsync();
-        await loop.Running.Task;
-        await lifecycle.StopAsync();
-
-        Assert.False(_listener.Heard.Task.IsCompleted);
+        Assert.Empty(_listener.Heard);
     }
 
-    private sealed class Loop(ILogger logger, Func<CancellationToken, Task> run) : BackgroundLoop
+    /// <summary>Runs a loop whose first rounds fail, and stops it in the round after them.</summary>
+    private async Task RunAsync(params Exception[] failures)
+    {
+        using var loop = new Loop(_listener, new Queue<Exception>(failures));
+        var lifecycle = new Lifecycle(loop);
+        await lifecycle.StartAsync();
+        await loop.Running.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        await lifecycle.StopAsync();
+    }
+
+    private sealed class Loop(ILogger logger, Queue<Exception> failures) : BackgroundLoop(TimeProvider.System, logger)
     {
         public TaskCompletionSource Running { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        protected override ILogger Logger => logger;
+        protected override TimeSpan Period => TimeSpan.FromMilliseconds(20);
 
-        protected override Task RunAsync(CancellationToken stopping)
+        protected override Task RoundAsync(CancellationToken stopping)
         {
-            Running.TrySetResult();
-            return run(stopping);
+            if (failures.TryDequeue(out var failure))
+                throw failure;
+            Running.SetResult();
+            return Task.Delay(Timeout.Infinite, stopping);
         }
     }
 
-    /// <summary>Completes with the first thing that is said.</summary>
     private sealed class Listener : ILogger
     {
-        public TaskCompletionSource<(int Id, LogLevel Level, string Text, Exception? Exception)> Heard { get; } =
-            new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public List<(int Id, string Text, Exception? Exception)> Heard { get; } = [];
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
@@ -83,7 +93,7 @@ public sealed class BackgroundLoopTests
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => Heard.TrySetResult((eventId.Id, logLevel, formatter(state, exception), exception));
+        ) => Heard.Add((eventId.Id, formatter(state, exception), exception));
     }
 
     /// <summary>Of one participant.</summary>
