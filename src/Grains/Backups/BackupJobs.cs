@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -34,13 +35,12 @@ internal sealed class BackupJobs(
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
     public static void RequireRoom(MetaSnapshot snapshot, BackupJobKind kind)
     {
-        var needed = kind == BackupJobKind.Restore ? NodeRow.KnowsRegions : NodeRow.KnowsBackups;
-
         // A lost node may come back. It skips the row of a backup, but could not read what a restore writes: imports,
         // and versions that name their writer.
         if (
             snapshot.Members.FirstOrDefault(node =>
-                node.RecordFormat < needed && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))
+                node.RecordFormat < NodeRow.FormatOf020
+                && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))
             ) is
             { } older
         )

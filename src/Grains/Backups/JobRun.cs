@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Grains.Eventual;
@@ -82,7 +83,7 @@ internal sealed class KeyspaceTransfer(
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
         // Some node cannot read a version that names its writer.
-        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.KnowsRegions))
+        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.FormatOf020))
             rows = rows.Select(row =>
                 row with
                 {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Backups;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,5 +1,7 @@
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
@@ -7,7 +9,6 @@ using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

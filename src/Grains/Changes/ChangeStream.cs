@@ -1,7 +1,7 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Changes;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;

@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;

@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Changes;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;

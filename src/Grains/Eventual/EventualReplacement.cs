@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;

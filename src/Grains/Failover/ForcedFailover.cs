@@ -1,8 +1,9 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;

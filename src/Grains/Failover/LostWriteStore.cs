@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Keyspaces;

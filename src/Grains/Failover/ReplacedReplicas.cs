@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Keyspaces;
@@ -42,7 +43,7 @@ internal sealed class LeaseHomes(
 
     /// <summary>Refuses while the cluster has an older node: as the leader, it would end no lease.</summary>
     public Failure? CheckNodes() =>
-        meta.Current?.Members.FirstOrDefault(member => member.RecordFormat < NodeRow.KnowsLeases) is { } older
+        meta.Current?.Members.FirstOrDefault(member => member.RecordFormat < NodeRow.FormatOf030) is { } older
             ? Unavailable($"node {older.Name} runs an earlier version, which has no leases; upgrade all nodes first")
             : null;
 

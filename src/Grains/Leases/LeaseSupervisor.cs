@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;

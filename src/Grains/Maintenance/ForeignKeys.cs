@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.State;
-using GrainDb.Grains.Meta;
 
 namespace GrainDb.Grains.Maintenance;
 

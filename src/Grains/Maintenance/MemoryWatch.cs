@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Life;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -47,7 +48,7 @@ internal sealed class MemoryWatch(
 
     protected override Task RoundAsync(CancellationToken stopping)
     {
-        _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.KnowsMemoryFull) != true;
+        _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.FormatOf030) != true;
         LookAtHeap();
         LogChange();
         ReportSwallowed();

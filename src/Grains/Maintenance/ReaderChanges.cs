@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -74,7 +76,7 @@ internal sealed class ReaderChanges(
             !step.IsEmpty
             && isSettled
             && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters)
-            && snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+            && snapshot.AllNodesKnow(NodeRow.FormatOf020)
             ? step
             : null;
     }

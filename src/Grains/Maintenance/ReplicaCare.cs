@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;

@@ -1,13 +1,13 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Topology;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -77,7 +77,7 @@ internal sealed class VoterChanges(
                     () => ReplaceAsync(leader, lost, stopping),
                     stopping
                 );
-        if (meta.Find(leader.Range) is not { } row || !MetaRangeFile.IsFormed(row))
+        if (meta.Find(leader.Range) is not { } row || !CatalogRange.IsFormed(row))
             return null;
         if (!row.Replicas.ToHashSet().SetEquals(configuration.Voters))
             return stopping => RecordAsync(leader, sent: 0, stopping);

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Node;
@@ -75,7 +76,7 @@ internal sealed class MetaCache
 
     /// <summary>Which voters the meta range lacks for a majority; null if none is known to.</summary>
     public string? WhyNoMajority =>
-        MetaRange is var range && MetaRangeFile.IsFormed(range) ? _routes.WhyNoMajority(range, isNew: false) : null;
+        MetaRange is var range && CatalogRange.IsFormed(range) ? _routes.WhyNoMajority(range, isNew: false) : null;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 

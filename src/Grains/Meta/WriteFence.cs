@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Grains.Meta;

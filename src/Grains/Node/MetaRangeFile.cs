@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Node;
 
@@ -11,10 +11,7 @@ namespace GrainDb.Grains.Node;
 /// <param name="AsOf">
 /// Version of the catalog row when this descriptor was first read from the meta range; zero if it came from elsewhere.
 /// </param>
-internal sealed record MetaPlace(RangeDescriptor MetaRange, ulong AsOf)
-{
-    public const string Keyspace = "system.meta";
-}
+internal sealed record MetaPlace(RangeDescriptor MetaRange, ulong AsOf);
 
 /// <summary>
 /// <c>meta.json</c>: the last known location of the meta range, through which a node finds everything else. It is only
@@ -24,21 +21,13 @@ internal static class MetaRangeFile
 {
     private const string FileName = "meta.json";
 
-    /// <summary>A placeholder while the location is unknown: the bootstrap nodes, with empty replica ids.</summary>
-    public static RangeDescriptor Unformed(IEnumerable<string> bootstrapNodes) =>
-        Formed([.. bootstrapNodes.Select(node => new ReplicaDescriptor(node, Guid.Empty))]);
-
-    public static RangeDescriptor Formed(ReplicaDescriptor[] replicas) =>
-        new(RangeId.Meta, MetaPlace.Keyspace, [], null, Generation: 1, replicas);
-
-    /// <summary>Whether the ids of the replicas are known.</summary>
-    public static bool IsFormed(RangeDescriptor metaRange) =>
-        Array.TrueForAll(metaRange.Replicas, replica => replica.Id != Guid.Empty);
-
     /// <summary>Whether a found location should replace the known one.</summary>
     public static bool IsNewer(MetaPlace found, MetaPlace known) =>
-        IsFormed(found.MetaRange)
-        && (!IsFormed(known.MetaRange) || (found.AsOf > known.AsOf && !IsSame(found.MetaRange, known.MetaRange)));
+        CatalogRange.IsFormed(found.MetaRange)
+        && (
+            !CatalogRange.IsFormed(known.MetaRange)
+            || (found.AsOf > known.AsOf && !IsSame(found.MetaRange, known.MetaRange))
+        );
 
     private static bool IsSame(RangeDescriptor left, RangeDescriptor right) =>
         left.Generation == right.Generation && left.Replicas.AsSpan().SequenceEqual(right.Replicas);

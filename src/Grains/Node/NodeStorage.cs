@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.State;
@@ -66,7 +67,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     public RangeDescriptor MetaRange => MetaPlace.MetaRange;
 
     /// <summary>The last known location of the meta range, with its version.</summary>
-    public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(MetaRangeFile.Unformed(_node.BootstrapNodes), AsOf: 0);
+    public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(CatalogRange.Unformed(_node.BootstrapNodes), AsOf: 0);
 
     private ReplicaManifest Manifest =>
         _manifest ?? throw new InvalidOperationException("the data directory is not open");

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;

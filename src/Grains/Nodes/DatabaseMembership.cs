@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
@@ -111,7 +112,7 @@ internal sealed class DatabaseMembership(
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         settings.Compare(snapshot);
-        if (snapshot.FirstLive(live) == node.Name)
+        if (snapshot.FirstLive(live.IsUp, live.HasFarNodes) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
         sagas.Follow(meta.Current!);
@@ -218,7 +219,7 @@ internal sealed class DatabaseMembership(
                     && hints.Store is { Count: 0, Lost.Count: 0 },
             };
             // Earlier versions drop the list with each change.
-            var listsRegions = snapshot.AllNodesKnow(NodeRow.KnowsRegions);
+            var listsRegions = snapshot.AllNodesKnow(NodeRow.FormatOf020);
             if (
                 row == known
                 && (!listsRegions || snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)

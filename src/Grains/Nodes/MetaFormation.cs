@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
@@ -74,7 +75,7 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
         }
 
         storage.RememberMetaRange(
-            MetaRangeFile.Formed(storage.FindReplica(RangeId.Meta)!.Initial.Voters),
+            CatalogRange.Formed(storage.FindReplica(RangeId.Meta)!.Initial.Voters),
             Timestamp.Zero,
             storage.Identity.DatabaseId
         );

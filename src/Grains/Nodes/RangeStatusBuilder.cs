@@ -1,7 +1,6 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Maintenance;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;

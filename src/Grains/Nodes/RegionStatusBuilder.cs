@@ -1,4 +1,4 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Nodes;

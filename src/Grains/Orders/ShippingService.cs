@@ -1,6 +1,6 @@
 using System.Text.Json;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Participants;
 

@@ -19,6 +19,8 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// </summary>
     public SiloAddress? Find(string node) => Current().Silos.GetValueOrDefault(node);
 
+    public bool IsUp(string node) => Find(node) is not null;
+
     /// <summary>All active nodes.</summary>
     public IReadOnlyList<string> Names() => Current().Silos.Keys;
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
@@ -49,7 +50,7 @@ internal sealed class CopyRoom(
         return answers.SelectMany(copies => copies).ToLookup(copy => copy.Waiting, copy => copy.Reason);
     }
 
-    private bool Reserves(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.GuardsCopies };
+    private bool Reserves(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.FormatOf030 };
 
     private async Task<RefusedCopy[]> AskAsync(string name, CancellationToken cancellationToken)
     {

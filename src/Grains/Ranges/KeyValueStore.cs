@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
@@ -138,7 +139,7 @@ internal sealed class RangeSplits(
             );
         if (!range.Contains(key) || key.AsSpan().SequenceEqual(range.Start))
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");
-        if (!snapshot.AllNodesKnow(NodeRow.SplitsRanges))
+        if (!snapshot.AllNodesKnow(NodeRow.FormatOf020))
             throw Failed(
                 ErrorCode.Unavailable,
                 "a node runs an earlier version, which does not know ranges that were split; upgrade it first"

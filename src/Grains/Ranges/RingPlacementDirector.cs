@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Meta;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Orleans.Runtime.Placement;
@@ -43,7 +43,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
 
         // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the
         // others first.
-        if (range == RangeId.Meta && !MetaRangeFile.IsFormed(descriptor))
+        if (range == RangeId.Meta && !CatalogRange.IsFormed(descriptor))
             throw new PlacementUnavailableException("this node does not know yet where the meta range is");
         if (Find(descriptor.Nodes, compatible) is { } silo)
             return silo;

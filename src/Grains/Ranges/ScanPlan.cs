@@ -1,6 +1,6 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;

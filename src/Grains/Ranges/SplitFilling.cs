@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;

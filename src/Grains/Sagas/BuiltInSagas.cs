@@ -1,6 +1,6 @@
 using System.Threading.Channels;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 

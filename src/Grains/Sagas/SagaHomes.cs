@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -61,7 +62,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         (region, meta.Current) switch
         {
             (null, _) => null,
-            (_, { } snapshot) when snapshot.AllNodesKnow(NodeRow.KnowsRegions) => snapshot.Regions.ElementAtOrDefault(0)
+            (_, { } snapshot) when snapshot.AllNodesKnow(NodeRow.FormatOf020) => snapshot.Regions.ElementAtOrDefault(0)
                 == region
             || KeyspaceIn(region) != SystemKeyspaces.Sagas
                 ? null
@@ -111,5 +112,5 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         && snapshot.Members.Any(member =>
             member is { IsWitness: false, State: NodeState.Active } && member.Region == region
         )
-        && snapshot.AllNodesKnow(NodeRow.KnowsRegions);
+        && snapshot.AllNodesKnow(NodeRow.FormatOf020);
 }

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;

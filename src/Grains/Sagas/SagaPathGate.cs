@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
@@ -10,7 +11,7 @@ namespace GrainDb.Grains.Sagas;
 /// </summary>
 internal sealed class SagaPathGate(MetaCache meta)
 {
-    public bool IsOpen => meta.Current is { } snapshot && snapshot.AllNodesKnow(NodeRow.ExtendsSagaPaths);
+    public bool IsOpen => meta.Current is { } snapshot && snapshot.AllNodesKnow(NodeRow.FormatOf030);
 
     /// <summary>
     /// Makes sure that <see cref="IsOpen"/> is not false for a definition that needs it, only because this node's view

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Unicode;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
@@ -33,7 +34,7 @@ internal sealed class SagaStore(
     /// <summary>Far below the time in which Orleans expects an answer.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
-    public bool AllNodesKnowBothKeyForms => meta.Current?.AllNodesKnow(NodeRow.BothKeyForms) ?? false;
+    public bool AllNodesKnowBothKeyForms => meta.Current?.AllNodesKnow(NodeRow.FormatOf020) ?? false;
 
     public string? OwnRegion => homes.OwnRegion;
 

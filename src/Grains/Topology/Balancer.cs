@@ -1,4 +1,6 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -60,7 +62,7 @@ internal sealed class Balancer(
         var gone = lost.Observe(snapshot);
         if (snapshot.MayMove)
             await strays.ReportAsync(snapshot, stopping);
-        if (snapshot.FirstLive(live) != node.Name)
+        if (snapshot.FirstLive(live.IsUp, live.HasFarNodes) != node.Name)
             return;
         if (!snapshot.Lost.SetEquals(gone))
         {

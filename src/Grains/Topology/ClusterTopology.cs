@@ -1,3 +1,5 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -296,7 +298,7 @@ internal sealed class ClusterTopology(
         if (!snapshot.MayMove)
         {
             var older = snapshot.Members.First(row =>
-                row.RecordFormat < NodeRow.MovesRanges && !snapshot.Lost.Contains(row.Name)
+                row.RecordFormat < NodeRow.FormatOf020 && !snapshot.Lost.Contains(row.Name)
             );
             throw Failed(
                 ErrorCode.Unavailable,

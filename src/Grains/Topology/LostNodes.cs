@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 
 namespace GrainDb.Grains.Topology;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Meta;

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -47,7 +49,7 @@ internal sealed class RangeSizes(
     public double ForecastSeconds(IEnumerable<long?> bytes) =>
         Math.Ceiling(bytes.Sum(each => SecondsPerMove + ((double)(each ?? 0) / options.MaxSnapshotBytesPerSecond)));
 
-    private bool Measures(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.SplitsRanges };
+    private bool Measures(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.FormatOf020 };
 
     private async Task<ReplicaSize[]> AskAsync(string name, CancellationToken cancellationToken)
     {

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -61,7 +62,7 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
                 )
                 .Where(stray =>
                     stray.Range is not null
-                    && MetaRangeFile.IsFormed(stray.Range)
+                    && CatalogRange.IsFormed(stray.Range)
                     && !stray.Range.AllReplicas.Contains(stray.Replica)
                     && snapshot.FindMove(stray.Range.Id) is var move
                     && !(move?.Incoming ?? []).Contains(stray.Replica)

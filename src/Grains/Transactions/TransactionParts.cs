@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
@@ -46,7 +47,7 @@ internal static class TransactionParts
             AreClocksFar = () => provider.GetRequiredService<LiveNodes>().HasFarNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
             PreparesExpiry = () =>
-                provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.PreparesExpiry) ?? false,
+                provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.FormatOf020) ?? false,
             Random = static () =>
                 BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });

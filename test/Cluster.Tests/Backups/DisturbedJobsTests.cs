@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Orders;

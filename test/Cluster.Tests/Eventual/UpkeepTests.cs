@@ -1,5 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;

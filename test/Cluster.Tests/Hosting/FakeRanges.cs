@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Reflection;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;

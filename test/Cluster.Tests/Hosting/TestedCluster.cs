@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Faults;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;

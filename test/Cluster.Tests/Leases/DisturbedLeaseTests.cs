@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Backups;
@@ -22,7 +23,7 @@ public sealed class DisturbedLeaseTests
         await using var cluster = await LeaseHttp.StartAsync(3);
         var (node, older) = (cluster.Nodes[0], cluster.Nodes[2]);
         await cluster.StopAsync(2);
-        await SetFormatAsync(cluster, older.Name, NodeRow.AvoidsSilentNodes);
+        await SetFormatAsync(cluster, older.Name, NodeRow.FormatOf020);
 
         var refused = await node.ExpectAsync(503, "POST /v1/leases", "{'ttl':'10s'}");
 

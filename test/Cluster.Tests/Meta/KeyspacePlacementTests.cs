@@ -1,5 +1,5 @@
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Regions;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 

@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Planning;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;

@@ -1,6 +1,6 @@
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Backups;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -28,8 +28,7 @@ public sealed class NodeFormatsTests
     public void What_is_new_is_written_once_all_nodes_know_it()
     {
         Assert.True(View(Today).AllNodesKnow(NodeRow.CurrentRecordFormat));
-        Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.PreparesExpiry));
-        Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.BothKeyForms));
+        Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.FormatOf020));
     }
 
     [Fact]

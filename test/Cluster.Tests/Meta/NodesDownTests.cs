@@ -1,7 +1,8 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;

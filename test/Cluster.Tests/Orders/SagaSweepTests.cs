@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Keys;

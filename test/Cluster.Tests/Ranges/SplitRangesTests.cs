@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Changes;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;

@@ -1,6 +1,6 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Eventual;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;

@@ -1,5 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
@@ -49,7 +51,7 @@ public sealed class ForcedPlanTests
                     MetaRows.NodeKey(name),
                     new NodeRow(name, Guid.Empty, name[..2], 1, NodeState.Active, null)
                     {
-                        RecordFormat = NodeRow.KnowsRegions,
+                        RecordFormat = NodeRow.FormatOf020,
                     }
                 )
             ),
@@ -361,7 +363,7 @@ public sealed class ForcedPlanTests
     {
         Apply([
             .. View.Nodes.Select(row =>
-                MetaChange.Put(MetaRows.NodeKey(row.Name), row with { RecordFormat = NodeRow.GuardsCopies })
+                MetaChange.Put(MetaRows.NodeKey(row.Name), row with { RecordFormat = NodeRow.FormatOf030 })
             ),
         ]);
         var range = View.FindRange(new(1))!;

@@ -1,6 +1,6 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Maintenance;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Nodes;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Keys;

@@ -1,6 +1,5 @@
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Topology;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

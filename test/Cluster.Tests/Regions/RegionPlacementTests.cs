@@ -1,7 +1,7 @@
 using System.Text;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Grains.Backups;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;

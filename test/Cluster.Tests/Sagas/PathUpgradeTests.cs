@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Sagas;
@@ -47,7 +48,7 @@ public sealed class PathUpgradeTests(SagaNodes nodes) : IClassFixture<SagaNodes>
 
         await _cluster.RestartAsync(2);
         await _cluster.UntilAsync(async () =>
-            (await _cluster.Service<MetaCache>(2).RefreshAsync(Token)).AllNodesKnow(NodeRow.ExtendsSagaPaths)
+            (await _cluster.Service<MetaCache>(2).RefreshAsync(Token)).AllNodesKnow(NodeRow.FormatOf030)
         );
 
         Assert.True((await PutAsync("new", Indexed)).IsNew);
@@ -72,7 +73,7 @@ public sealed class PathUpgradeTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         await _cluster.UntilAsync(async () =>
         {
             var snapshot = await meta.RefreshAsync(Token);
-            var row = snapshot.FindNode(node)! with { RecordFormat = NodeRow.AvoidsSilentNodes };
+            var row = snapshot.FindNode(node)! with { RecordFormat = NodeRow.FormatOf020 };
             return await meta.TryChangeAsync(
                 snapshot,
                 snapshot.Catalog,

@@ -1,5 +1,5 @@
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Topology;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;

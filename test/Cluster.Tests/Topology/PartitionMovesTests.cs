@@ -1,4 +1,4 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;

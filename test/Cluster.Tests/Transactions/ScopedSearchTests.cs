@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;

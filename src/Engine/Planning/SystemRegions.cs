@@ -1,8 +1,7 @@
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>
 /// The regions that the database gives its own keyspaces as regions come and go. Their homes stay. Pure.
@@ -22,7 +21,7 @@ internal static class SystemRegions
                 : Survival.Node;
         if (
             survive == (keyspace.Regions?.Survive ?? Survival.Node)
-            || !snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+            || !snapshot.AllNodesKnow(NodeRow.FormatOf020)
             || RegionsOf(snapshot, map) is not { } regions
         )
             return keyspace;
@@ -66,7 +65,7 @@ internal static class SystemRegions
 
     private static KeyspaceDescriptor WithReaders(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
-        if (RegionsOf(snapshot, map) is not { IsPinned: false } regions || !snapshot.AllNodesKnow(NodeRow.KnowsRegions))
+        if (RegionsOf(snapshot, map) is not { IsPinned: false } regions || !snapshot.AllNodesKnow(NodeRow.FormatOf020))
             return map.Keyspace;
         var wanted = regions with { Readers = [.. rings.DataRegions.Where(region => region != regions.Home)] };
         return RegionRules.Same(wanted, regions)

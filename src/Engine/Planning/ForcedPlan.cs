@@ -1,5 +1,5 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Failover;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>
 /// Decides from one view of the meta range which ranges a forced failover replaces, and which rows do that. Pure.
@@ -291,7 +291,7 @@ internal sealed class ForcedPlan
                 $"region {region} cannot be failed over by force: the meta range has no majority without it. "
                     + $"That needs a third region or a witness, added while {region} answers"
             );
-        return _snapshot.AllNodesKnow(NodeRow.KnowsRegions)
+        return _snapshot.AllNodesKnow(NodeRow.FormatOf020)
             ? null
             : Failure.NotApplied(
                 ErrorCode.Unavailable,
@@ -307,7 +307,7 @@ internal sealed class ForcedPlan
         && (_snapshot.FindSplit(range.Id) ?? _snapshot.FindSplitInto(range.Id)) switch
         {
             null => true,
-            _ when !_snapshot.AllNodesKnow(NodeRow.GuardsCopies) => false,
+            _ when !_snapshot.AllNodesKnow(NodeRow.FormatOf030) => false,
             { IsDivided: true, New.Id: var upper } => !_leftOut.Contains(upper.Value)
                 && Ranges.Any(other => other.Id == upper),
             _ => true,
@@ -315,7 +315,7 @@ internal sealed class ForcedPlan
 
     /// <summary>What the other regions have of a range stays until its successor has copies there.</summary>
     private EarlierCopy[]? FindEarlierCopies(RangeDescriptor range) =>
-        _snapshot.AllNodesKnow(NodeRow.GuardsCopies)
+        _snapshot.AllNodesKnow(NodeRow.FormatOf030)
             ?
             [
                 .. (range.EarlierCopies ?? [])

@@ -1,16 +1,15 @@
 using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>Keyspaces that every database has.</summary>
 internal static class SystemKeyspaces
 {
     /// <summary>Catalog, keyspaces, descriptors, topology: range 0.</summary>
-    public const string Meta = MetaPlace.Keyspace;
+    public const string Meta = "system.meta";
 
     /// <summary>The keyspace that clients find at first start.</summary>
     public const string Default = "default";

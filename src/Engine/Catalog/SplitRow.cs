@@ -2,7 +2,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// A range that is being split, from before its leader logs the split until the new range is led. So every node knows
@@ -54,7 +54,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             Generation: 1,
             [.. replicas]
         );
-        if (snapshot.AllNodesKnow(NodeRow.GuardsCopies))
+        if (snapshot.AllNodesKnow(NodeRow.FormatOf030))
             part = WithReaders(snapshot, range, part, isLive);
         return new SplitRow(range.Id, part, epoch.Value);
     }

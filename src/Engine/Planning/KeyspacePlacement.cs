@@ -1,12 +1,12 @@
 using System.Collections.Frozen;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>
 /// Which nodes get the ranges of a new keyspace. Live nodes come first, as if the ring had no others; where there are

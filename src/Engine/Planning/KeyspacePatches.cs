@@ -1,8 +1,8 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>What a change makes of a keyspace, for its plan and for the change itself. Pure.</summary>
 internal static class KeyspacePatches

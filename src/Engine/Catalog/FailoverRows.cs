@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// A forced failover. Its row stays for good, because nodes and cursors from before it may come back at any time.

@@ -1,8 +1,8 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>Plans of the ring that can be carried out later.</summary>
 internal static class RingPlans

@@ -1,8 +1,8 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>
 /// The nodes of each region that take ranges. Witnesses take only the meta range, and only in a region that has no

@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using System.Text;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
@@ -10,7 +9,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>An immutable view of the meta range at one version.</summary>
 internal sealed class MetaSnapshot
@@ -82,13 +81,12 @@ internal sealed class MetaSnapshot
                 StringComparer.Ordinal
             ),
         ];
-        WritesHaveIds = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsWriteIds);
-        RecordsWriters = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsRegions);
-        AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.AvoidsSilentNodes);
-        LogsStampTerms = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsStampTerms);
-        KnowsExpiries = !catalog.IsFresh && AllNodesKnow(NodeRow.KnowsExpiries);
-        ReportsExisted = !catalog.IsFresh && AllNodesKnow(NodeRow.ReportsExisted);
-        SignsTransactions = !catalog.IsFresh && AllNodesKnow(NodeRow.SignsTransactions);
+        WritesHaveIds = RecordsWriters = AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.FormatOf020);
+        LogsStampTerms =
+            KnowsExpiries =
+            ReportsExisted =
+            SignsTransactions =
+                !catalog.IsFresh && AllNodesKnow(NodeRow.FormatOf030);
     }
 
     private sealed class Rows
@@ -132,10 +130,10 @@ internal sealed class MetaSnapshot
 
     public IReadOnlyList<NodeRow> Nodes { get; }
 
-    /// <summary>Whether all nodes have <see cref="NodeRow.KnowsExpiries"/>.</summary>
+    /// <summary>Whether all nodes keep the expiry of a key for a put, and report expiries in feeds.</summary>
     public bool KnowsExpiries { get; }
 
-    /// <summary>Whether all nodes have <see cref="NodeRow.ReportsExisted"/>.</summary>
+    /// <summary>Whether all nodes tell if a transaction's delete found its key.</summary>
     public bool ReportsExisted { get; }
 
     /// <summary>API keys by id.</summary>
@@ -155,7 +153,7 @@ internal sealed class MetaSnapshot
     /// <summary>The backup or restore that runs; null if none does.</summary>
     public BackupJobRow? RunningJob { get; }
 
-    /// <summary>Whether a restore keeps the writes of clients away now (<see cref="WriteFence"/>).</summary>
+    /// <summary>Whether a restore keeps the writes of clients away now (<c>WriteFence</c>).</summary>
     public bool IsFenced => RunningJob is { Fence: FenceState.Raised };
 
     /// <summary>The id of the newest job that has raised a fence; null if no stored job has.</summary>
@@ -292,22 +290,21 @@ internal sealed class MetaSnapshot
     /// Whether ranges may move: all nodes know of it. One of an earlier version that is lost must not keep the others
     /// from replacing it.
     /// </summary>
-    public bool MayMove => Members.All(node => node.RecordFormat >= NodeRow.MovesRanges || Lost.Contains(node.Name));
+    public bool MayMove => Members.All(node => node.RecordFormat >= NodeRow.FormatOf020 || Lost.Contains(node.Name));
 
     /// <summary>
     /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no
     /// harm. With linked regions it is in that of the meta range's first live replica, so two regions that miss only
     /// each other do not both take the part.
     /// </summary>
-    public string? FirstLive(LiveNodes live)
+    public string? FirstLive(Func<string, bool> isUp, bool hasLinkedRegions)
     {
         var region =
-            live.HasFarNodes
-            && FindRange(RangeId.Meta)?.Nodes.FirstOrDefault(name => live.Find(name) is not null) is { } first
+            hasLinkedRegions && FindRange(RangeId.Meta)?.Nodes.FirstOrDefault(isUp) is { } first
                 ? RegionOf(first)
                 : null;
         return Members
-            .Where(node => (region is null || node.Region == region) && live.Find(node.Name) is not null)
+            .Where(node => (region is null || node.Region == region) && isUp(node.Name))
             .Select(node => node.Name)
             .Min(StringComparer.Ordinal);
     }

@@ -1,10 +1,9 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>Tells what a change of a keyspace's regions would move and cost. Pure.</summary>
 internal static class KeyspacePlans

@@ -1,8 +1,8 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>Chooses the nodes of ranges on one ring, first choice first.</summary>
 internal delegate IReadOnlyList<IReadOnlyList<string>> RingChoice(

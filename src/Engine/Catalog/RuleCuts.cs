@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>The keys at which a keyspace is split, so that each range lies under one rule.</summary>
 internal static class RuleCuts

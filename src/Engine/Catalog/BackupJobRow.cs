@@ -1,6 +1,6 @@
 using GrainDb.Interfaces.Backups;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// A backup or restore. While a backup runs, leaders collect no versions. While a restore runs, it owns the hidden
@@ -17,7 +17,7 @@ internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset R
     /// </summary>
     public bool AreDefaultsBack { get; init; }
 
-    /// <summary>Of a restore of everything; see <see cref="WriteFence"/>.</summary>
+    /// <summary>Of a restore of everything; see <c>WriteFence</c>.</summary>
     public FenceState Fence { get; init; }
 }
 

@@ -1,6 +1,6 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>The next write of the meta range that removes rows of a closed keyspace. Pure.</summary>
 /// <param name="Rows">The rows to delete.</param>

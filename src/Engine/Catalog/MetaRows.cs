@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// The one row that every change of the meta range replaces by compare-and-set: it orders the changes and makes each of
@@ -96,99 +96,21 @@ internal sealed record NodeRow(
     string? Http
 )
 {
-    /// <summary>The <see cref="RecordFormat"/> from which on prepare records may hold an expiry.</summary>
-    public const int PreparesExpiry = 1;
+    /// <summary>
+    /// The <see cref="RecordFormat"/> of release 0.2.0, which added moves, splits, backups, write ids, regions, and the
+    /// ways around a silent node. Release 0.1.0 has zero, and no release has a number in between.
+    /// </summary>
+    public const int FormatOf020 = 7;
 
     /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node looks for sagas under both forms of an
-    /// <c>Idempotency-Key</c>.
+    /// The <see cref="RecordFormat"/> of release 0.3.0. It added earlier copies and room for copies, the terms of
+    /// idempotency keys, signed transaction ids, indexes in the paths of sagas, <c>ErrorCode.MemoryFull</c>,
+    /// kept and reported expiries, leases, and whether a delete found its key.
     /// </summary>
-    public const int BothKeyForms = 1;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node knows ranges that move: none moves before all nodes do.
-    /// </summary>
-    public const int MovesRanges = 2;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node knows ranges that were split: none is split before all nodes
-    /// do.
-    /// </summary>
-    public const int SplitsRanges = 3;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node exports and imports versions: no backup or restore begins
-    /// before all nodes do.
-    /// </summary>
-    public const int KnowsBackups = 4;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node reads writes with ids: no write gets one before all nodes
-    /// do.
-    /// </summary>
-    public const int KnowsWriteIds = 5;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node knows homes, readers and failovers: no keyspace gets regions
-    /// before all nodes do.
-    /// </summary>
-    public const int KnowsRegions = 6;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node helps others to do without a silent node: requests wait for
-    /// that one until all nodes do.
-    /// </summary>
-    public const int AvoidsSilentNodes = 7;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node keeps <see cref="RangeDescriptor.EarlierCopies"/>, and
-    /// reserves room for copies. No range names earlier copies before all nodes do.
-    /// </summary>
-    public const int GuardsCopies = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node reads the terms of idempotency keys: no key is guaranteed
-    /// before all nodes do.
-    /// </summary>
-    public const int KnowsStampTerms = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node knows the signatures of transaction ids, and searches only
-    /// some of its ranges for a transaction.
-    /// </summary>
-    public const int SignsTransactions = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node reads indexes in the paths of sagas: no saga uses them
-    /// before all nodes do.
-    /// </summary>
-    public const int ExtendsSagaPaths = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node knows <see cref="ErrorCode.MemoryFull"/>: no refusal has
-    /// that code before all nodes do.
-    /// </summary>
-    public const int KnowsMemoryFull = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node keeps the expiry of a key for a put, and reports expiries
-    /// in change feeds. Neither is done before all nodes can.
-    /// </summary>
-    public const int KnowsExpiries = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node ends overdue leases: none is granted before all nodes do.
-    /// </summary>
-    public const int KnowsLeases = 8;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> from which on a node tells whether a transaction's delete found its key, and
-    /// reads stored answers that say so.
-    /// </summary>
-    public const int ReportsExisted = 8;
+    public const int FormatOf030 = 8;
 
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = KnowsMemoryFull;
+    public const int CurrentRecordFormat = FormatOf030;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all

@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// Keeps puts with <see cref="KeyWrite.KeepsExpiry"/> from nodes of earlier versions. These do not see the member, and

@@ -1,12 +1,12 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Maintenance;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>The next change of a range's readers.</summary>
 /// <param name="Add">Nodes that get a new reader.</param>

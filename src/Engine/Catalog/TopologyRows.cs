@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// Where a range should be, while it is not there, or while replicas that it left are still to be deleted. The leader
@@ -111,7 +111,7 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
 
 /// <summary>What the balancer remembers.</summary>
 /// <param name="Basis">
-/// The nodes for which the ranges were placed last, see <see cref="Topology.PlacementPlanner.BasisOf"/>.
+/// The nodes for which the ranges were placed last, see <c>PlacementPlanner.BasisOf</c>.
 /// </param>
 /// <param name="IsOff">Whether ranges stay where they are unless a node leaves or is lost.</param>
 internal sealed record BalancerRow(string Basis, bool IsOff)

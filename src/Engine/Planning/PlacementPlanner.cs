@@ -1,15 +1,13 @@
 using System.Globalization;
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
 using GrainDb.Engine.Topology;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>What is known of a range's size.</summary>
 /// <param name="Keys">Keys; null when not known.</param>
@@ -292,7 +290,7 @@ internal static class PlacementPlanner
             .ToList();
         return map
             .Ranges.Zip(RegionPlacement.Place(rings, keyspace, ruled, ChoiceOf(spreading)))
-            .Where(placed => MetaRangeFile.IsFormed(placed.First));
+            .Where(placed => CatalogRange.IsFormed(placed.First));
     }
 
     /// <summary>A range with its rule. One that lies under several rules has none, and keeps its home first.</summary>

@@ -1,9 +1,8 @@
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>How far the ranges are from their rules. Pure.</summary>
 internal static class RuleProgress

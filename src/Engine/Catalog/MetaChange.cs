@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>One row of the meta range to put or to delete.</summary>
 /// <param name="Key">The row's key.</param>

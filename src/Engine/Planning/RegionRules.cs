@@ -1,9 +1,9 @@
 using System.Text;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>What the regions of a keyspace may be, by themselves and in a database. Pure.</summary>
 internal static class RegionRules
@@ -45,7 +45,7 @@ internal static class RegionRules
 
     /// <summary>Returns why no keyspace may get regions yet; null if all nodes know them.</summary>
     public static Failure? CheckVersions(MetaSnapshot snapshot) =>
-        snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.KnowsRegions) is { } older
+        snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.FormatOf020) is { } older
             ? Failure.NotApplied(
                 ErrorCode.Unavailable,
                 $"node {older.Name} runs an earlier version, which does not know the regions of keyspaces; "

@@ -1,10 +1,10 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Topology;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>How operations are written into the meta range, and read from it. Pure.</summary>
 internal static class OperationRows

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Keyspaces;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>What a keyspace may be.</summary>
 internal static partial class KeyspaceRules

@@ -1,12 +1,10 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ring;
-using GrainDb.Grains.Keyspaces;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Grains.Nodes;
+namespace GrainDb.Engine.Planning;
 
 /// <summary>Computes the effect of ring changes without making them. Pure.</summary>
 internal static class RingPlanner

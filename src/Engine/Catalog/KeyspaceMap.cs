@@ -3,7 +3,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Engine.Catalog;
 
 /// <summary>A keyspace with its ranges in key order.</summary>
 internal sealed class KeyspaceMap : IKeyspaceRoutes
