@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
@@ -80,7 +81,7 @@ public static class GrainDbNode
         ));
         services.AddSingleton<FarNodes>();
         services.AddSingleton<LiveNodes>();
-        services.AddPart<SilentNodes>();
+        services.AddPart<HealthMonitor>();
         GrainSearch.AddTo(services);
         services.AddSingleton<DirectoryShares>();
         services.AddSingleton<LocalRanges>();
@@ -95,15 +96,15 @@ public static class GrainDbNode
         services.AddSingleton<LeaderRoutes>();
         services.AddSingleton<LeaderCampaign>();
         services.AddSingleton<LeaderHandover>();
-        services.AddSingleton<FailedHeirs>();
-        services.AddSingleton<ReturnedNodes>();
+        services.AddSingleton<IHandoverHost, HandoverHost>();
+        services.AddSingleton<RangeSupervisors>();
         services.AddSingleton<IncomingCopies>();
         services.AddSingleton<CopyRoom>();
         services.AddSingleton<SplitCatalog>();
         services.AddSingleton<RangeSplits>();
         services.AddPart<SplitFilling>();
         services.AddSingleton<RangeCalls>();
-        services.AddSingleton<RangeWaker>();
+        services.AddSingleton<RangeObserver>();
         services.AddSingleton<MajorityCheck>();
         services.AddSingleton<ReadRouting>();
         services.AddSingleton<GarbageCollection>();
@@ -131,6 +132,7 @@ public static class GrainDbNode
         services.AddSingleton<StateLoading>();
         services.AddSingleton<AcceptorCalls>();
         services.TryAddSingleton(ReplicationOptions.Default);
+        services.TryAddSingleton(ControlOptions.Default);
         services.AddPart<NodeStorage>();
         services.AddPart<ClockWatch>();
         services.AddSingleton(provider =>
@@ -143,7 +145,8 @@ public static class GrainDbNode
         services.AddPart<LeaderTicks>();
         services.AddSingleton<VoterChanges>();
         services.AddSingleton<ReaderChanges>();
-        services.AddPart<ReplicaCare>();
+        services.AddPart<SupervisorDriver>();
+        services.AddPart<RangeDemands>();
         services.AddPart<WideRanges>();
         services.AddSingleton<IRegions, RegionViews>();
         services.AddPart<RegionInstruments>();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -20,6 +21,7 @@ internal sealed class ClockWatch(
     NodeStorage storage,
     CatalogFile catalog,
     LiveNodes live,
+    HealthMonitor health,
     ILocalSiloDetails silo,
     IGrainFactory grains,
     TimeProvider clocks,
@@ -173,7 +175,7 @@ internal sealed class ClockWatch(
             if (!wasSettled && databaseTime.IsSettled && _saved is { } saved)
                 databaseTime.RaiseTo(saved.UpperBoundAt(databaseTime.Agreed));
             _difference = Time.GetUtcNow() - databaseTime.Agreed;
-            live.SetWrongClocks([.. _verdict.Off.Select(off => off.Node)]);
+            health.Observe(new HealthInput.WrongClocks([.. _verdict.Off.Select(off => off.Node)]));
             if (WhyNotReady is null)
                 _firstRight.TrySetResult();
             Report();

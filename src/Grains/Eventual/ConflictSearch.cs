@@ -23,7 +23,7 @@ internal sealed class ConflictSearch(
     EventualTransport transport,
     IGrainFactory grains,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     TimeProvider time
 )
 {
@@ -146,7 +146,7 @@ internal sealed class ConflictSearch(
                 name == node.Name
                     ? answers.DismissAsync(partition, key, winner)
                     : transport.On(partition, name).DismissAsync(key, winner);
-            return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
+            return await health.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {
@@ -167,7 +167,7 @@ internal sealed class ConflictSearch(
         {
             var running =
                 name == node.Name ? FindHereAsync(query) : grains.GetGrain<INodeGrain>(name).GetConflictsAsync(query);
-            return await silent.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
+            return await health.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

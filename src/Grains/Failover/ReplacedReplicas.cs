@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
@@ -22,7 +23,7 @@ internal sealed class ReplacedReplicas(
     NodeStorage storage,
     IncomingCopies copies,
     ReplicaHost host,
-    LeaderRoutes routes,
+    IGrainFactory grains,
     LostWriteStore lost,
     ILogger<ReplacedReplicas> logger
 )
@@ -102,7 +103,7 @@ internal sealed class ReplacedReplicas(
                 FailoverLog.Filled(logger, succession.Successor, succession.Range.Id, failover.UpTo);
             }
 
-            routes.On(succession.Successor, node.Name).StandAsync().Ignore();
+            grains.AskToCampaignAsync(succession.Successor, node.Name, ElectionReason.Failover).Ignore();
         }
 
         _filled[succession.Range.Id] = true;

@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Keyspaces;
 /// <summary>
 /// What the nodes do when a keyspace comes and goes: they make its replicas, and end what leads them.
 /// </summary>
-internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrainFactory grains, TimeProvider time)
+internal sealed class KeyspaceReplicas(LiveNodes live, HealthMonitor health, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>
     /// How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.
@@ -101,7 +101,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
                 .GetGrain<INodeGrain>(name)
                 .CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt });
             return (
-                await silent.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken)
+                await health.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken)
             )?.Detail;
         }
         catch (Exception exception)
@@ -122,9 +122,9 @@ internal sealed class KeyspaceReplicas(LiveNodes live, SilentNodes silent, IGrai
         var calls = ranges
             .Where(own => live.Find(own.Key) is not null)
             .ToDictionary(own => own.Key, own => grains.GetGrain<INodeGrain>(own.Key).RetireReplicasAsync([.. own]));
-        await Task.WhenAll(calls.Select(call => silent.EndsBeforeSilenceAsync(call.Key, call.Value)))
+        await Task.WhenAll(calls.Select(call => health.EndsBeforeSilenceAsync(call.Key, call.Value)))
             .WaitAsync(cancellationToken);
-        await Task.WhenAll(calls.Where(call => !silent.IsSilent(call.Key)).Select(call => call.Value))
+        await Task.WhenAll(calls.Where(call => !health.View[call.Key].IsSilent).Select(call => call.Value))
             .WaitAsync(cancellationToken);
         var retired = calls.Where(call => call.Value.IsCompletedSuccessfully).Select(call => call.Key).ToHashSet();
         var areEnough = map.Ranges.All(range =>

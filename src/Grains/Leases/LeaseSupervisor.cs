@@ -5,7 +5,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
@@ -22,7 +21,6 @@ internal sealed partial class LeaseSupervisor(
     NodeOptions node,
     MetaCache meta,
     LocalRanges local,
-    RangeWaker waker,
     ILeaseRanges ranges,
     TimeProvider time,
     ILogger<LeaseSupervisor> logger
@@ -79,11 +77,7 @@ internal sealed partial class LeaseSupervisor(
         var reapers = _reapers.Where(each => !each.Value.Running.IsCompleted).ToDictionary();
         foreach (var range in found)
         {
-            if (local.Find(range.Id) is not { IsStopped: false } leader)
-            {
-                waker.Wake(range);
-            }
-            else if (!reapers.ContainsKey(leader))
+            if (local.Find(range.Id) is { IsStopped: false } leader && !reapers.ContainsKey(leader))
             {
                 var driver = new ReaperDriver(range.Keyspace, new LocalLeader(leader), ranges, Time);
                 reapers[leader] = (driver, ReapAsync(leader, driver, stopping));

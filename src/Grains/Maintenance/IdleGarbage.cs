@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -55,7 +56,7 @@ internal sealed class IdleGarbage(
         if (_wakes.TakeDue(unloaded, range => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes) is not { } due)
             return;
         _wakes.Forget(range => snapshot.FindRange(range) is null);
-        grains.GetGrain<IKeyRangeGrain>(due.Value).WakeAsync().Ignore();
+        grains.DemandLeaderAsync(due, ElectionReason.Collection).Ignore();
     }
 
     private bool IsRipe(RangeLeader leader) =>

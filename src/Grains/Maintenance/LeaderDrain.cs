@@ -1,8 +1,9 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -20,7 +21,7 @@ internal sealed class LeaderDrain(
     NodeOptions node,
     ReplicaHost host,
     LeaderHandover handover,
-    MetaCache meta,
+    RangeObserver observer,
     LiveNodes live,
     IGrainFactory grains,
     TimeProvider time,
@@ -81,8 +82,8 @@ internal sealed class LeaderDrain(
             )
             {
                 var handed = await Task.WhenAll(leaders.Select(leader => HandOverAsync(leader, either.Token)));
-                count += handed.Count(isLed => isLed is not null);
-                left += handed.Count(isLed => isLed is false);
+                count += handed.Count(outcome => outcome != DrainOutcome.NoOtherVoter);
+                left += handed.Count(outcome => outcome == DrainOutcome.Leaderless);
             }
 
             for (var round = 0; others.Count > 0 && round < LastRounds; round++)
@@ -109,25 +110,15 @@ internal sealed class LeaderDrain(
         told.Ignore();
     }
 
-    /// <returns>True if another node leads now, false if none took over, null if no other node can lead.</returns>
-    private async Task<bool?> HandOverAsync(RangeLeader leader, CancellationToken cancellationToken)
+    private async Task<DrainOutcome> HandOverAsync(RangeLeader leader, CancellationToken cancellationToken)
     {
-        var successors = SuccessorsOf(leader);
-        if (successors.Count == 0)
-            return null;
-
-        // It may still campaign. The handover waits for the end of that, which takes seconds without a quorum.
-        await using var abort = cancellationToken.Register(leader.AbortStart);
-        if (leader is { HoldsRange: true, HasLease: false })
-            leader.AbortStart(); // a start that waits for a snapshot would outlast the drain
-        await handover.EndAsync(leader, successors[0], cancellationToken);
-        foreach (var successor in successors)
-        {
-            if (await handover.AskAsync(leader.Range, successor, cancellationToken))
-                return await FollowsNewLeaderAsync(leader.Range, cancellationToken);
-        }
-
-        return false;
+        if (Transferees.ForDrain(observer.Observe(leader.Range, leader)) is not [_, ..] transferees)
+            return DrainOutcome.NoOtherVoter;
+        return
+            await handover.DrainAsync(leader, transferees, cancellationToken)
+            && await FollowsNewLeaderAsync(leader.Range, cancellationToken)
+            ? DrainOutcome.LedElsewhere
+            : DrainOutcome.Leaderless;
     }
 
     /// <summary>Whether this node's replica follows the new leader. It does so shortly after the election.</summary>
@@ -144,18 +135,10 @@ internal sealed class LeaderDrain(
         return true;
     }
 
-    /// <summary>
-    /// The range's other live voters in the order in which they are asked: those that may lead and are up to date come
-    /// first.
-    /// </summary>
-    private List<string> SuccessorsOf(RangeLeader leader) =>
-        [
-            .. (meta.Find(leader.Range)?.Replicas ?? [])
-                .Where(replica =>
-                    replica.Id != leader.Replica.Options.Incarnation && live.Find(replica.Node) is not null
-                )
-                .OrderByDescending(replica => live.CanLead(replica.Node))
-                .ThenByDescending(replica => leader.IsCaughtUp(replica.Id))
-                .Select(replica => replica.Node),
-        ];
+    private enum DrainOutcome
+    {
+        NoOtherVoter,
+        LedElsewhere,
+        Leaderless,
+    }
 }

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
 using GrainDb.Grains.Hosting;
@@ -87,13 +87,7 @@ internal sealed class RangeMaintenance(
     private bool IsWorthUnloading(RangeId range, long bytes) =>
         bytes > 0 && range != RangeId.Meta && host.ColdStartFor(range) == TimeSpan.Zero;
 
-    /// <summary>
-    /// Such a range needs a leader at all times, who wakes its sagas or ends its leases. It would be loaded again at
-    /// once.
-    /// </summary>
-    private bool NeedsLeader(RangeId range) =>
-        meta.Find(range) is { } descriptor
-        && (SystemKeyspaces.HasSagas(descriptor.Keyspace) || SystemKeyspaces.HasLeases(descriptor.Keyspace));
+    private bool NeedsLeader(RangeId range) => meta.Find(range) is { } row && AlwaysLedRanges.HasTimers(row);
 }
 
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>

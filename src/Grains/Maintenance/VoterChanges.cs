@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
@@ -26,11 +27,12 @@ internal sealed class VoterChanges(
     NodeOptions node,
     MetaCache meta,
     LiveNodes live,
+    HealthMonitor health,
     CopyRoom room,
     LeaderHandover handover,
     IGrainFactory grains,
     TimeProvider time,
-    ILogger<ReplicaCare> logger
+    ILogger<SupervisorDriver> logger
 )
 {
     /// <summary>
@@ -111,7 +113,7 @@ internal sealed class VoterChanges(
         if (ForeignKeys.WouldBeCopied(meta.Current, leader.Replica))
             return null;
         if (
-            VoterSteps.Next(names, node.Name, move.Target, live.CanLead, CanTakeOver, meta.Current!.RegionOf)
+            VoterSteps.Next(names, node.Name, move.Target, health.View.CanLead, CanTakeOver, meta.Current!.RegionOf)
                 is not { } wanted
             || wanted.Any(name => room.HasRefused(name, leader.Range))
             || Volatile.Read(ref _moving) >= MaxMovesAtOnce
@@ -119,7 +121,7 @@ internal sealed class VoterChanges(
             return null;
 
         bool CanTakeOver(string name) =>
-            live.CanLead(name) && leader.IsCaughtUp(Array.Find(voters, voter => voter.Node == name)!.Id);
+            health.View.CanLead(name) && leader.IsCaughtUp(Array.Find(voters, voter => voter.Node == name)!.Id);
 
         return async stopping =>
         {
@@ -415,6 +417,6 @@ internal sealed class VoterChanges(
                 stopping
             );
         if (isOutbid && leader is { IsStopped: false, HasLease: true })
-            await handover.RunAsync(leader, node.Name, stopping);
+            await handover.RunAsync(leader, node.Name, ElectionReason.Move, stopping);
     }
 }

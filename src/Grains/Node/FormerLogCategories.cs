@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Node;
 
 /// <summary>
-/// Keeps log settings of 0.1.0 working. Log categories are the names of classes, and some classes have moved
+/// Keeps released log settings working. Log categories are the names of classes, and some classes have moved
 /// since. Rules in <c>Logging:LogLevel</c> for an old category, or for a prefix of it, also apply to the new one.
 /// </summary>
 internal static class FormerLogCategories
@@ -16,7 +16,9 @@ internal static class FormerLogCategories
         ("GrainDb.Grains.Hosting.RangeMaintenance", "GrainDb.Grains.Maintenance.RangeMaintenance"),
         ("GrainDb.Grains.Meta.DatabaseMembership", "GrainDb.Grains.Nodes.DatabaseMembership"),
         ("GrainDb.Grains.Replicas.LeaderDrain", "GrainDb.Grains.Maintenance.LeaderDrain"),
-        ("GrainDb.Grains.Replicas.ReplicaCare", "GrainDb.Grains.Maintenance.ReplicaCare"),
+        ("GrainDb.Grains.Replicas.ReplicaCare", "GrainDb.Grains.Maintenance.SupervisorDriver"),
+        ("GrainDb.Grains.Maintenance.ReplicaCare", "GrainDb.Grains.Maintenance.SupervisorDriver"),
+        ("GrainDb.Grains.Placement.SilentNodes", "GrainDb.Grains.Placement.HealthMonitor"),
     ];
 
     /// <summary>Repeats each rule for an old category under the new one.</summary>

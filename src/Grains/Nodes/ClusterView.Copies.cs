@@ -74,8 +74,8 @@ internal sealed partial class ClusterView
         return new CopyVerdicts(
             members
                 .Select(name =>
-                    reports[name] is null ? $"node {name} does not answer"
-                    : live.CanLead(name) ? null
+                    reports[name] is null || health.View[name].IsSilent ? $"node {name} does not answer"
+                    : health.View.CanLead(name) ? null
                     : $"node {name} is stopping, or its clock is off"
                 )
                 .Concat(statuses.Select(status => MissingCopies.Find(status, reports)))

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Clocks;
@@ -7,6 +8,7 @@ using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -27,7 +29,7 @@ internal sealed partial class ClusterView(
     NodeStorage storage,
     ClockWatch clocks,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     RangeSizes sizes,
     CopyRoom room,
     MajorityCheck majorities,
@@ -287,8 +289,7 @@ internal sealed partial class ClusterView(
             }
 
             await grains
-                .GetGrain<IKeyRangeGrain>(range.Value)
-                .WakeAsync()
+                .DemandLeaderAsync(range, ElectionReason.Split)
                 .WaitAsync(cancellationToken)
                 .OrThrowAsync(Unanswered);
             await Task.Delay(ElectionRound, time, cancellationToken);
@@ -364,7 +365,7 @@ internal sealed partial class ClusterView(
             return null;
         try
         {
-            return await silent
+            return await health
                 .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).ReportAsync())
                 .WaitAsync(ReportTimeout, time, cancellationToken);
         }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
@@ -45,7 +46,7 @@ internal sealed class NodeGrain(
     OpenTransactions transactions,
     RunningCommits commits,
     RunningSagas sagas,
-    LiveNodes live,
+    HealthMonitor health,
     CatalogFile catalog,
     MetaCache meta,
     TimeProvider time
@@ -153,7 +154,7 @@ internal sealed class NodeGrain(
 
     public Task NoteStoppingAsync(string node)
     {
-        live.NoteStopping(node);
+        health.Observe(new HealthInput.StopNotice(node));
         return Task.CompletedTask;
     }
 

@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Placement;
 /// </summary>
 internal sealed class GrainSearch(
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     IGrainDirectoryCache cache,
     IClusterMembershipService membership,
     IGrainFactory grains,
@@ -52,7 +52,7 @@ internal sealed class GrainSearch(
     {
         probe.Ignore();
         // A killed node refuses at once.
-        return await silent.MayHoldUpAsync(probe) || (!probe.IsCompletedSuccessfully && silent.IsAnySuspected);
+        return await health.MayHoldUpAsync(probe) || (!probe.IsCompletedSuccessfully && health.View.IsAnySuspected);
     }
 
     /// <summary>
@@ -62,7 +62,7 @@ internal sealed class GrainSearch(
     public async Task<bool> WatchAsync(Task call, Func<Task<bool>> isOnRightWay)
     {
         call.Ignore();
-        while (await silent.MayHoldUpAsync(call))
+        while (await health.MayHoldUpAsync(call))
         {
             var checking = isOnRightWay();
             if (await Task.WhenAny(call, checking) != call && !await checking)

@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using System.Collections.Frozen;
+using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Placement;
@@ -10,9 +10,7 @@ namespace GrainDb.Grains.Placement;
 /// </summary>
 internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? far = null)
 {
-    private readonly ConcurrentDictionary<string, SiloAddress> _stopping = new(StringComparer.Ordinal);
     private volatile View? _view;
-    private volatile FrozenSet<string> _wrongClocks = FrozenSet<string>.Empty;
 
     /// <summary>
     /// The silo of a node; null when it is not active. Of two active ones (a fast restart) the younger.
@@ -20,6 +18,9 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     public SiloAddress? Find(string node) => Current().Silos.GetValueOrDefault(node);
 
     public bool IsUp(string node) => Find(node) is not null;
+
+    /// <summary>The same as an input of <see cref="NodeHealth"/>. Each change replaces the instance.</summary>
+    public HealthInput.Membership Membership => Current().Membership;
 
     /// <summary>All active nodes.</summary>
     public IReadOnlyList<string> Names() => Current().Silos.Keys;
@@ -71,7 +72,7 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// cluster.
     /// </summary>
     /// <exception cref="PlacementUnavailableException">No node of the region answers.</exception>
-    public string? EntranceTo(string region, GrainId grain)
+    public string? EntranceTo(string region, GrainId grain, HealthView health)
     {
         var view = Current();
         if (view.Unreachable.Contains(region))
@@ -79,11 +80,11 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
         var nodes = view
             .Far.Where(node => node.Value.Region == region && node.Value.Silo is not null)
             .Select(node => node.Key)
-            .OrderByDescending(CanLead)
+            .OrderByDescending(health.CanLead)
             .ToList();
         return nodes.Count == 0
             ? null
-            : nodes[(int)(grain.GetUniformHashCode() % (uint)Math.Max(1, nodes.Count(CanLead)))];
+            : nodes[(int)(grain.GetUniformHashCode() % (uint)Math.Max(1, nodes.Count(health.CanLead)))];
     }
 
     /// <summary>
@@ -95,49 +96,6 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// <summary>Whether this process's own silo is active.</summary>
     public bool IsActive(SiloAddress silo) =>
         membership.CurrentSnapshot.Members.TryGetValue(silo, out var member) && member.Status == SiloStatus.Active;
-
-    /// <summary>The wall clocks of these nodes are off: they lead nothing that another node could lead.</summary>
-    public void SetWrongClocks(IReadOnlyCollection<string> nodes)
-    {
-        if (!_wrongClocks.SetEquals(nodes))
-            _wrongClocks = nodes.ToFrozenSet(StringComparer.Ordinal);
-    }
-
-    /// <summary>
-    /// A node said that it is about to stop. It stays active for a moment, and calls that reach it then are dropped:
-    /// whoever hands it a leadership back makes writes of unknown outcome. The same name with another silo is the node
-    /// after its restart.
-    /// </summary>
-    public void NoteStopping(string node)
-    {
-        if (Find(node) is { } silo)
-            _stopping[node] = silo;
-    }
-
-    /// <summary>Whether a node is active, is not about to stop, and its clock is right.</summary>
-    public bool CanLead(string node) =>
-        Find(node) is { } silo
-        && !HasWrongClock(node)
-        && !(_stopping.TryGetValue(node, out var stopping) && stopping.Equals(silo));
-
-    /// <summary>Whether a node's wall clock is off.</summary>
-    public bool HasWrongClock(string node) => _wrongClocks.Contains(node);
-
-    /// <summary>
-    /// Of the nodes of a range, in its order, the first that can lead; where none can, the first that is active.
-    /// </summary>
-    public string? FirstToLead(IEnumerable<string> nodes)
-    {
-        string? active = null;
-        foreach (var name in nodes)
-        {
-            if (CanLead(name))
-                return name;
-            active ??= Find(name) is null ? null : name;
-        }
-
-        return active;
-    }
 
     private View Current()
     {
@@ -177,5 +135,13 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
         FrozenDictionary<string, SiloAddress> Silos,
         FrozenDictionary<string, FarNode> Far,
         FrozenSet<string> Unreachable
-    );
+    )
+    {
+        public HealthInput.Membership Membership { get; } =
+            new(
+                Silos.ToDictionary(node => node.Key, node => node.Value.ToParsableString(), StringComparer.Ordinal),
+                Far.Keys.ToHashSet(StringComparer.Ordinal),
+                Far.Keys.Where(name => Unreachable.Contains(Far[name].Region)).ToHashSet(StringComparer.Ordinal)
+            );
+    }
 }

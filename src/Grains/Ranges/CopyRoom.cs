@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Ranges;
 internal sealed class CopyRoom(
     MetaCache meta,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     IGrainFactory grains,
     TimeProvider time
 )
@@ -56,7 +56,7 @@ internal sealed class CopyRoom(
     {
         try
         {
-            return await silent
+            return await health
                 .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).GetRefusedCopiesAsync())
                 .WaitAsync(ReportTimeout, time, cancellationToken);
         }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
@@ -30,6 +31,7 @@ internal sealed class KeyRangeGrain(
     LeaderRoutes routes,
     GarbageCollection garbage,
     LiveNodes live,
+    HealthMonitor health,
     MetaCache meta
 ) : LeaderOperations, IKeyRangeGrain
 {
@@ -75,7 +77,7 @@ internal sealed class KeyRangeGrain(
         else if (_suggestedLeader is { } leading && leading != target)
             await routes.On(Range, leading).HandOverAsync(target);
         else
-            await routes.On(Range, target).StandAsync();
+            await GrainFactory.AskToCampaignAsync(Range, target, ElectionReason.Operator);
     }
 
     public Task WakeAsync() => Task.CompletedTask;
@@ -120,7 +122,8 @@ internal sealed class KeyRangeGrain(
     /// </summary>
     private async Task CampaignAsync()
     {
-        var result = await campaign.RunAsync(Range, GrainContext);
+        var reason = Elections.TakeReason(Range, otherwise: ElectionReason.Request);
+        var result = await campaign.RunAsync(Range, reason, GrainContext);
         (_leader, _failure, _suggestedLeader) = (result.Leader, result.Failure, result.SuggestedLeader);
         if (_leader is not null)
             return;
@@ -129,12 +132,12 @@ internal sealed class KeyRangeGrain(
             : null;
         if (heir is not null && live.IsFar(heir))
             // No activation moves to the Orleans cluster of another region.
-            routes.On(Range, heir).StandAsync().Ignore();
+            GrainFactory.AskToCampaignAsync(Range, heir, reason).Ignore();
         var next = heir is null ? null : live.FindNear(heir);
         this.RegisterGrainTimer(
             _ =>
             {
-                Leave(next);
+                Leave(next, reason);
                 return Task.CompletedTask;
             },
             next is null ? RetryAfter : MoveAfter,
@@ -149,18 +152,24 @@ internal sealed class KeyRangeGrain(
     {
         var nodes = descriptor.Nodes.ToList();
         var own = nodes.IndexOf(node.Name);
-        return live.FirstToLead(nodes.Skip(own + 1).Concat(nodes.Take(own)));
+        return health.View.FirstToLead(nodes.Skip(own + 1).Concat(nodes.Take(own)));
     }
 
     /// <summary>
     /// A grain whose range is on other nodes must migrate. If it only ended, the next caller that has its old place
     /// cached would activate it here again.
     /// </summary>
-    private void Leave(SiloAddress? next)
+    private void Leave(SiloAddress? next, ElectionReason reason)
     {
         if (next is null)
             DeactivateOnIdle();
         else
-            GrainContext.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = next });
+            GrainContext.Migrate(
+                new Dictionary<string, object>
+                {
+                    [IPlacementDirector.PlacementHintKey] = next,
+                    [Elections.ReasonKey(Range)] = reason.ToString(),
+                }
+            );
     }
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
@@ -12,25 +13,23 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// How a node campaigns for the leadership of a range: with what it knows of the range and its keyspace, on the replica
-/// that it has.
+/// Starts every campaign of this node, if the catalog and the <see cref="CampaignGate"/> allow it.
 /// </summary>
 internal sealed class LeaderCampaign(
     NodeOptions node,
     ReplicaHost host,
-    LocalRanges local,
     MetaCache meta,
     SplitCatalog splits,
     LiveNodes live,
+    RangeObserver observer,
+    ControlOptions options,
     DatabaseTime time
 )
 {
-    /// <summary>How long after a handover only the heir campaigns, unless a node is asked to.</summary>
-    public static readonly TimeSpan HeirsTurn = TimeSpan.FromMilliseconds(500);
-
     /// <param name="range">The range.</param>
+    /// <param name="reason">Why, for the log.</param>
     /// <param name="activation">The activation that the leadership is to end with; null for none.</param>
-    public async Task<CampaignResult> RunAsync(RangeId range, IGrainContext? activation)
+    public async Task<CampaignResult> RunAsync(RangeId range, ElectionReason reason, IGrainContext? activation)
     {
         try
         {
@@ -44,7 +43,7 @@ internal sealed class LeaderCampaign(
                     ),
                     Descriptor = descriptor,
                 };
-            var result = await RunAsync(descriptor, activation);
+            var result = await RunAsync(descriptor, reason, activation);
             if (
                 result.Leader is not null
                 || host.FindOpen(range)?.Replica.Bound is not { } bound
@@ -56,7 +55,7 @@ internal sealed class LeaderCampaign(
             // range.
             await splits.DivideAsync(range, CancellationToken.None);
             return meta.Find(range) is { } divided && divided.Generation > descriptor.Generation
-                ? await RunAsync(divided, activation)
+                ? await RunAsync(divided, reason, activation)
                 : result;
         }
         catch (Exception exception)
@@ -75,7 +74,11 @@ internal sealed class LeaderCampaign(
     private static KeyspaceMap? FindLed(MetaSnapshot? snapshot, RangeDescriptor descriptor) =>
         snapshot?.FindKeyspace(descriptor.Keyspace) is { MayBeLed: true } map ? map : null;
 
-    private async Task<CampaignResult> RunAsync(RangeDescriptor descriptor, IGrainContext? activation)
+    private async Task<CampaignResult> RunAsync(
+        RangeDescriptor descriptor,
+        ElectionReason reason,
+        IGrainContext? activation
+    )
     {
         var partitioning = KeyspacePartitioning.Range;
         if (descriptor.Id != RangeId.Meta)
@@ -113,26 +116,23 @@ internal sealed class LeaderCampaign(
                     $"range {descriptor.Id} has no majority without region {region}"
                 ),
             };
-        if (local.Find(descriptor.Id) is null && WhyNotByClock(descriptor, out var right) is { } off)
+        if (activation is not null)
+            await host.AttemptEndedAsync(descriptor.Id, options.TransferGrace); // a handover may be under way
+        var facts = observer.Observe(descriptor.Id, host.FindSlot(descriptor.Id)?.Leader);
+        var refusal = time.IsSettled
+            ? CampaignGate.Check(facts, isChosen: activation is null, options)
+            : new($"node {node.Name} has not compared its clock with the other nodes' yet", Instead: null);
+        if (refusal is not null)
             return new()
             {
-                Failure = Failure.NotApplied(ErrorCode.Unavailable, off),
-                SuggestedLeader = right,
+                Failure = Failure.NotApplied(ErrorCode.Unavailable, $"range {descriptor.Id}: {refusal.Reason}"),
+                SuggestedLeader = refusal.Instead,
                 Descriptor = descriptor,
             };
-        if (activation is not null && await FindHeirAsync(descriptor.Id) is { } heir)
-            return new()
-            {
-                Failure = Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    $"range {descriptor.Id} is being handed to node {heir}"
-                ),
-                SuggestedLeader = heir,
-                Descriptor = descriptor,
-            };
-        var (leader, failure, suggested) = await host.LeadAsync(descriptor, partitioning, activation);
 
-        // What is damaged here is whole elsewhere: only the last copy's damage is the caller's business.
+        var (leader, failure, suggested) = await host.LeadAsync(descriptor, partitioning, reason, activation);
+
+        // Report corruption only if the range has no other replica.
         if (failure?.Code == ErrorCode.Corruption && descriptor.Replicas.Length > 1)
             failure = Failure.NotApplied(ErrorCode.Unavailable, failure.Detail);
         return new()
@@ -142,36 +142,6 @@ internal sealed class LeaderCampaign(
             SuggestedLeader = suggested,
             Descriptor = descriptor,
         };
-    }
-
-    /// <summary>
-    /// The other node to which the range has just been handed. A call that still knows the old place activates the
-    /// range's grain at the old leader, which needs no message to learn that the lease is free, and would win against
-    /// the heir.
-    /// </summary>
-    private async Task<string?> FindHeirAsync(RangeId range)
-    {
-        await host.AttemptEndedAsync(range, HeirsTurn); // the handover may be under way
-        return
-            host.FindOpen(range) is { ExpectsLeader: false, Heir: { Length: > 0 } heir } replica
-            && replica.LeaseOverFor < HeirsTurn
-            && heir != node.Name
-            && live.Find(heir) is not null
-            ? heir
-            : null;
-    }
-
-    /// <param name="descriptor">The range.</param>
-    /// <param name="right">The node that should lead instead; null when there is none.</param>
-    private string? WhyNotByClock(RangeDescriptor descriptor, out string? right)
-    {
-        right = null;
-        if (!time.IsSettled)
-            return $"node {node.Name} has not compared its clock with the other nodes' yet";
-        if (!live.HasWrongClock(node.Name) || live.FirstToLead(descriptor.Nodes) is not { } other || other == node.Name)
-            return null;
-        right = other;
-        return $"the clock of node {node.Name} is off";
     }
 }
 

@@ -18,7 +18,7 @@ internal sealed class MajorityCheck(
     MetaCache meta,
     LeaderRoutes routes,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     IGrainFactory grains,
     TimeProvider time
 )
@@ -100,7 +100,7 @@ internal sealed class MajorityCheck(
     {
         if (live.Find(name) is null)
             return NodeFacts.Down;
-        var asking = silent
+        var asking = health
             .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).ReportAsync())
             .WaitAsync(ReportTimeout, time, cancellationToken);
         await ((Task)asking).ConfigureAwait(

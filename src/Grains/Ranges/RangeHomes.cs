@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>The grain of a range lives in the region of the first node that can lead it.</summary>
-internal sealed class RangeHomes(MetaCache meta, LiveNodes live, LocalRanges local) : IGrainHomes
+internal sealed class RangeHomes(MetaCache meta, LiveNodes live, HealthMonitor health, LocalRanges local) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Range);
 
@@ -17,6 +17,6 @@ internal sealed class RangeHomes(MetaCache meta, LiveNodes live, LocalRanges loc
             return null;
         return live.FindCutOff(range) is { } region
             ? throw PlacementUnavailableException.OfRegion(region)
-            : live.FirstToLead(range.Nodes);
+            : health.View.FirstToLead(range.Nodes);
     }
 }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
@@ -39,8 +40,12 @@ internal sealed class RangeLeaderGrain(
             : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
-    public async Task<bool> StandAsync() =>
-        local.Find(_range) is not null || (await campaign.RunAsync(_range, activation: null)).Leader is not null;
+    public async Task<bool> StandAsync()
+    {
+        var reason = Elections.TakeReason(_range, otherwise: ElectionReason.Remote);
+        return local.Find(_range) is not null
+            || (await campaign.RunAsync(_range, reason, activation: null)).Leader is not null;
+    }
 
     public async Task HandOverAsync(string heir)
     {

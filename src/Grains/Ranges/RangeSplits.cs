@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
@@ -29,7 +30,6 @@ internal sealed class RangeSplits(
     SplitCatalog catalog,
     CopyRoom room,
     LiveNodes live,
-    LeaderHandover handover,
     IGrainFactory grains,
     TimeProvider time,
     ILogger<RangeSplits> logger
@@ -179,14 +179,14 @@ internal sealed class RangeSplits(
             if (!leader.IsStopped)
                 await GiveUpAsync(split, cancellationToken);
             else
-                handover.AskAsync(split.Range, node.Name, CancellationToken.None).Ignore();
+                grains.AskToCampaignAsync(split.Range, node.Name, ElectionReason.Split).Ignore();
             throw new GrainDbException(failure);
         }
 
         // Whoever leads next looks into the log, and does the rest if this node cannot.
         if (failure is null && await TryDivideAsync(split, cancellationToken) is { } unknown)
             failure = unknown;
-        handover.AskAsync(split.Range, node.Name, CancellationToken.None).Ignore();
+        grains.AskToCampaignAsync(split.Range, node.Name, ElectionReason.Split).Ignore();
         return failure is null ? split.New : throw new GrainDbException(failure);
     }
 

@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Ranges;
 /// Picks the silo from the local, immutable view of the meta range. Two silos whose views differ may pick differently:
 /// that costs a wrong placement, which the grain notices when it activates, and never safety.
 /// </summary>
-internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : IPlacementDirector
+internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, MetaCache meta) : IPlacementDirector
 {
     private static readonly GrainType RangeType = GrainType.Create(GrainTypes.Range);
 
@@ -71,13 +71,13 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, MetaCache meta) : I
         meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
 
     private SiloAddress? Find(IEnumerable<string> names, SiloAddress[] compatible) =>
-        names
-            .OrderByDescending(nodes.CanLead)
+        health
+            .View.Rank(names)
             .Select(nodes.Find)
             .FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
 
     private PlacementUnavailableException WhyNoSilo(RangeDescriptor range) =>
-        nodes.FirstToLead(range.Nodes) is { } live
+        health.View.FirstToLead(range.Nodes) is { } live
             ? PlacementUnavailableException.Elsewhere(
                 $"the node that was called expects range {range.Id} on node {live}, and cannot send the call there"
             )

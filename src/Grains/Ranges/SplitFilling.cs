@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
@@ -116,7 +117,7 @@ internal sealed class SplitFilling(
             replica.Replica.GetFigures().PayloadBytes,
             (long)Time.GetElapsedTime(started).TotalMilliseconds
         );
-        grains.GetGrain<IKeyRangeGrain>(right.Value).WakeAsync().Ignore();
+        grains.DemandLeaderAsync(right, ElectionReason.Split).Ignore();
         return true;
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
@@ -221,7 +222,7 @@ internal sealed class LeaderRoutes(
         )
         {
             routes.AskedToCampaign = time.GetTimestamp();
-            Task.Run(() => On(descriptor.Id, candidate).StandAsync()).Ignore();
+            Task.Run(() => grains.AskToCampaignAsync(descriptor.Id, candidate, ElectionReason.Request)).Ignore();
         }
 
         return null;

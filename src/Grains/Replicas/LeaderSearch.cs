@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Replicas;
 /// a report: a look uses those that have arrived, and asks for new ones. One report serves all ranges, so a node that
 /// hangs with many ranges causes no more calls than with one.
 /// </summary>
-internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimeProvider time)
+internal sealed class LeaderSearch(LiveNodes live, HealthMonitor health, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>The pause between a node's report and the request for its next one.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -58,7 +58,7 @@ internal sealed class LeaderSearch(LiveNodes live, IGrainFactory grains, TimePro
             return (newest.Replica!.Epoch > Epoch.Zero ? newest.Node : null, null); // a candidate has no epoch yet
         return (
             null,
-            live.FirstToLead(
+            health.View.FirstToLead(
                 replicas
                     .Where(found => found.Replica!.State is not (ReplicaState.Broken or ReplicaState.Recovering))
                     .Select(found => found.Node)

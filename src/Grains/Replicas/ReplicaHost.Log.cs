@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -12,14 +13,18 @@ internal static partial class ReplicaHostLog
     [LoggerMessage(1301, LogLevel.Error, "range {Range}: the checkpoint failed: {Reason}")]
     public static partial void CheckpointFailed(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1302, LogLevel.Information, "range {Range}: leading with epoch {Epoch} from LSN {Lsn}")]
-    public static partial void Leading(ILogger logger, RangeId range, ulong epoch, ulong lsn);
+    [LoggerMessage(
+        1302,
+        LogLevel.Information,
+        "range {Range}: leading with epoch {Epoch} from LSN {Lsn} (cause: {Cause})"
+    )]
+    public static partial void Leading(ILogger logger, RangeId range, ulong epoch, ulong lsn, ElectionReason cause);
 
     [LoggerMessage(1303, LogLevel.Error, "range {Range} cannot be opened now: {Reason}")]
     public static partial void NotOpened(ILogger logger, RangeId range, string reason);
 
-    [LoggerMessage(1304, LogLevel.Information, "range {Range}: this node was not elected: {Reason}")]
-    public static partial void NotElected(ILogger logger, RangeId range, string reason);
+    [LoggerMessage(1304, LogLevel.Information, "range {Range}: this node was not elected: {Reason} (cause: {Cause})")]
+    public static partial void NotElected(ILogger logger, RangeId range, string reason, ElectionReason cause);
 
     [LoggerMessage(1305, LogLevel.Information, "range {Range}: leader is silent; starting an election")]
     public static partial void Standing(ILogger logger, RangeId range);
@@ -33,11 +38,7 @@ internal static partial class ReplicaHostLog
     [LoggerMessage(1308, LogLevel.Information, "range {Range}: handing leadership to node {Node}")]
     public static partial void HandingOver(ILogger logger, RangeId range, string node);
 
-    [LoggerMessage(
-        1309,
-        LogLevel.Error,
-        "the care of this node's replicas failed in one round; the next round continues"
-    )]
+    [LoggerMessage(1309, LogLevel.Error, "the supervision of a range failed; the next round continues")]
     public static partial void RoundFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(

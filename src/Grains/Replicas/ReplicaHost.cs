@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
@@ -107,11 +108,13 @@ internal sealed class ReplicaHost(
     /// </summary>
     /// <param name="descriptor">The range.</param>
     /// <param name="partitioning">Of its keyspace.</param>
+    /// <param name="reason">Why the node campaigns, for the log.</param>
     /// <param name="activation">What is to end with the leadership; null for nothing.</param>
     /// <returns>The leader; or why there is none, and the node that should lead instead where one is known.</returns>
     public async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
         RangeDescriptor descriptor,
         KeyspacePartitioning partitioning,
+        ElectionReason reason,
         IGrainContext? activation
     )
     {
@@ -121,7 +124,7 @@ internal sealed class ReplicaHost(
             && Interlocked.CompareExchange(ref slot.ColdStartSince, Time.GetTimestamp(), 0) == 0;
         try
         {
-            return await LeadAsync(slot, descriptor, partitioning, activation);
+            return await LeadAsync(slot, descriptor, partitioning, reason, activation);
         }
         finally
         {
@@ -223,6 +226,7 @@ internal sealed class ReplicaHost(
         ReplicaSlot slot,
         RangeDescriptor descriptor,
         KeyspacePartitioning partitioning,
+        ElectionReason reason,
         IGrainContext? activation
     )
     {
@@ -270,12 +274,12 @@ internal sealed class ReplicaHost(
         {
             slot.NoteEnd(leader);
             (slot.Leader, slot.Activation) = (null, null);
-            ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail);
+            ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail, reason);
             return (null, refused, leader.SuggestedLeader);
         }
 
         local.Add(leader);
-        ReplicaHostLog.Leading(logger, descriptor.Id, leader.Epoch.Value, leader.Replica.AppliedLsn.Value);
+        ReplicaHostLog.Leading(logger, descriptor.Id, leader.Epoch.Value, leader.Replica.AppliedLsn.Value, reason);
         _ = WatchAsync(slot, leader);
         return (leader, null, null);
     }

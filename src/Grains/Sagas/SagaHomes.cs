@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Sagas;
 /// are in <c>system.sagas</c>. The grain lives in the present home of that keyspace, which a failover changes. Two
 /// activations in two regions do no harm, because only one can append a row.
 /// </summary>
-internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live) : IGrainHomes
+internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live, HealthMonitor health) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Saga);
 
@@ -90,7 +90,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         var id = grain.Key.ToString();
         if (snapshot.FindActive(KeyspaceOf(id))?.Find(SagaKeys.Log(id)) is not { } range)
             // The grain waits there for its keyspace.
-            return SagaId.RegionOf(id) is { } named ? live.EntranceTo(named, grain) : null;
+            return SagaId.RegionOf(id) is { } named ? live.EntranceTo(named, grain, health.View) : null;
         if (live.FindCutOff(range) is { } cutOff)
             throw PlacementUnavailableException.OfRegion(cutOff);
 
@@ -100,7 +100,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
             .Prepend(snapshot.RuleOf(range)?.Home)
             .OfType<string>()
             .FirstOrDefault(each => !live.UnreachableRegions.Contains(each));
-        return region is null ? null : live.EntranceTo(region, grain);
+        return region is null ? null : live.EntranceTo(region, grain, health.View);
     }
 
     /// <summary>

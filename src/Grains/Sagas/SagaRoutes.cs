@@ -15,7 +15,7 @@ internal sealed class SagaRoutes(
     MetaCache meta,
     SagaHomes homes,
     GrainSearch search,
-    SilentNodes silent,
+    HealthMonitor health,
     LiveNodes live,
     IGrainFactory grains,
     TimeProvider time
@@ -52,14 +52,14 @@ internal sealed class SagaRoutes(
         if (
             !await search.IsHeldUpAsync(own.PingAsync())
             || await search.FindAsync(grain, (name, other) =>
-                silent.UnlessSuspectedAsync(name, other.RunsSagaAsync(id))
+                health.UnlessSuspectedAsync(name, other.RunsSagaAsync(id))
             )
         )
             return own;
 
         // Nodes that suspect the same node choose the same stand-in.
         var hosts = live.Names()
-            .Where(name => !live.IsFar(name) && live.CanLead(name) && !silent.IsSuspected(name))
+            .Where(name => !live.IsFar(name) && health.View.CanLead(name) && !health.View[name].IsSuspected)
             .Order(StringComparer.Ordinal)
             .DefaultIfEmpty(node.Name)
             .ToList();

@@ -6,7 +6,6 @@ using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -24,7 +23,6 @@ internal sealed class SagaSupervisor(
     NodeOptions node,
     SagaHomes homes,
     LocalRanges local,
-    RangeWaker waker,
     LiveNodes live,
     SagaDefinitions definitions,
     IGrainFactory grains,
@@ -109,10 +107,7 @@ internal sealed class SagaSupervisor(
         )
         {
             if (local.Find(range.Id) is not { } leader)
-            {
-                waker.Wake(range);
                 continue;
-            }
 
             led.Add(range.Id);
             try

@@ -1,10 +1,12 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -24,7 +26,7 @@ internal sealed class Balancer(
     NodeOptions node,
     MetaCache meta,
     LiveNodes live,
-    LostNodes lost,
+    HealthMonitor health,
     RangeSizes sizes,
     PartitionMoves partitions,
     RuleMoves rules,
@@ -59,7 +61,9 @@ internal sealed class Balancer(
     {
         if (meta.Current is not { Catalog.IsFresh: false } snapshot)
             return;
-        var gone = lost.Observe(snapshot);
+        string[] members = [.. snapshot.Members.Select(row => row.Name)];
+        health.Observe(new HealthInput.Members(members, snapshot.Lost));
+        var gone = Array.FindAll(members, name => health.View[name].Liveness == Liveness.Lost);
         if (snapshot.MayMove)
             await strays.ReportAsync(snapshot, stopping);
         if (snapshot.FirstLive(live.IsUp, live.HasFarNodes) != node.Name)
@@ -74,7 +78,7 @@ internal sealed class Balancer(
                         MetaRows.BalancerKey,
                         (snapshot.Balancer ?? new BalancerRow("", IsOff: false)) with
                         {
-                            Lost = [.. gone],
+                            Lost = gone,
                         }
                     ),
                 ],
@@ -262,7 +266,7 @@ internal sealed class Balancer(
             .Take(MaxWoken)
             .ToList();
         foreach (var range in waiting)
-            grains.GetGrain<IKeyRangeGrain>(_lastWoken = range).WakeAsync().Ignore();
+            grains.DemandLeaderAsync(new RangeId(_lastWoken = range), ElectionReason.Move).Ignore();
     }
 }
 

@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Topology;
 internal sealed class RangeSizes(
     MetaCache meta,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     IGrainFactory grains,
     ReplicationOptions options,
     TimeProvider time
@@ -55,7 +55,7 @@ internal sealed class RangeSizes(
     {
         try
         {
-            return await silent
+            return await health
                 .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).MeasureAsync())
                 .WaitAsync(Patience, time, cancellationToken);
         }

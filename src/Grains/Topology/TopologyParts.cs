@@ -9,7 +9,6 @@ internal static class TopologyParts
 {
     public static void AddTopology(this IServiceCollection services)
     {
-        services.AddSingleton<LostNodes>();
         services.AddSingleton<RangeSizes>();
         services.AddSingleton<PartitionMoves>();
         services.AddSingleton<RuleMoves>();

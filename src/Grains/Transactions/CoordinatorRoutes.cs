@@ -14,7 +14,7 @@ internal sealed class CoordinatorRoutes(
     OpenTransactions open,
     TransactionRegions regions,
     GrainSearch search,
-    SilentNodes silent,
+    HealthMonitor health,
     MetaCache meta,
     IGrainFactory grains,
     TimeProvider time
@@ -38,7 +38,7 @@ internal sealed class CoordinatorRoutes(
         if (!MaySearchFor(transaction))
             return await ask(grain).WaitAsync(budget.Left, time, cancellationToken);
 
-        var isKnown = search.IsCached(id) || (open.Contains(transaction) && !silent.IsAnySuspected);
+        var isKnown = search.IsCached(id) || (open.Contains(transaction) && !health.View.IsAnySuspected);
         if (!isKnown && !await ProbeAsync().WaitAsync(budget.Left, time, cancellationToken))
             throw new CoordinatorSilentException(transaction);
         var call = ask(grain).WaitAsync(budget.Left, time, cancellationToken);
@@ -48,7 +48,7 @@ internal sealed class CoordinatorRoutes(
         // A killed node refuses at once.
         if (
             call.Exception?.InnerException is OrleansException
-            && silent.IsAnySuspected
+            && health.View.IsAnySuspected
             && !await FindAsync().WaitAsync(budget.Left, time, cancellationToken)
         )
             throw new CoordinatorSilentException(transaction);
@@ -71,5 +71,5 @@ internal sealed class CoordinatorRoutes(
         meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorNear(transaction);
 
     private Func<string, INodeGrain, Task<bool>> Coordinates(TransactionId transaction) =>
-        (name, node) => silent.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));
+        (name, node) => health.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));
 }

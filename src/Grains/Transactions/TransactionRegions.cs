@@ -12,7 +12,8 @@ namespace GrainDb.Grains.Transactions;
 /// In which regions transactions and their ranges are, and whether this node reaches them. A transaction's grain lives
 /// in the region that its id names.
 /// </summary>
-internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveNodes live) : IGrainHomes
+internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveNodes live, HealthMonitor health)
+    : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Transaction);
 
@@ -24,7 +25,7 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
 
     public string? NodeFor(GrainId grain) =>
         live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region
-            ? live.EntranceTo(region, grain)
+            ? live.EntranceTo(region, grain, health.View)
             : null;
 
     /// <summary>Whether a transaction began in this Orleans cluster.</summary>

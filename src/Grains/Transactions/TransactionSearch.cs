@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
@@ -23,7 +24,7 @@ namespace GrainDb.Grains.Transactions;
 internal sealed class TransactionSearch(
     MetaCache meta,
     LiveNodes live,
-    SilentNodes silent,
+    HealthMonitor health,
     CoordinatorRoutes coordinators,
     LeaderRoutes leaders,
     HybridLogicalClock clock,
@@ -340,10 +341,10 @@ internal sealed class TransactionSearch(
 
     private void Wake(RangeId range, MetaSnapshot? snapshot)
     {
-        if (silent.IsAnySuspected && snapshot?.FindRange(range) is { } descriptor)
+        if (health.View.IsAnySuspected && snapshot?.FindRange(range) is { } descriptor)
             leaders.WakeWithoutDirectory(descriptor);
         else
-            grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync().Ignore();
+            grains.DemandLeaderAsync(range, ElectionReason.TransactionSearch).Ignore();
     }
 
     /// <summary>
@@ -382,7 +383,7 @@ internal sealed class TransactionSearch(
         RangeId[]? ranges = reach.Scopes is null ? null : [.. RangesOf(snapshot, reach)];
         if (timeout <= TimeSpan.Zero || ranges is [])
             return [];
-        var asked = live.Names().Where(name => !silent.IsSilent(name)).Select(AskAsync).ToList();
+        var asked = live.Names().Where(name => !health.View[name].IsSilent).Select(AskAsync).ToList();
         await ((Task)Task.WhenAll(asked))
             .WaitAsync(timeout, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -397,8 +398,8 @@ internal sealed class TransactionSearch(
 
             // Nodes of earlier versions can only ask all of their ranges.
             if (ranges is not null && snapshot is { SignsTransactions: true })
-                return silent.UnlessSilentAsync(name, node.SearchTransactionAsync(transaction, ranges, fences));
-            return silent.UnlessSilentAsync(
+                return health.UnlessSilentAsync(name, node.SearchTransactionAsync(transaction, ranges, fences));
+            return health.UnlessSilentAsync(
                 name,
                 fences ? node.FenceTransactionAsync(transaction) : node.FindTransactionAsync(transaction)
             );

@@ -23,7 +23,7 @@ internal sealed class TransactionStore(
     TransactionSearch search,
     TransactionRegions regions,
     CoordinatorRoutes routes,
-    SilentNodes silent,
+    HealthMonitor health,
     DirectoryShares shares,
     MetaCache meta,
     NodeOptions node,
@@ -99,13 +99,13 @@ internal sealed class TransactionStore(
     private TransactionId DrawId(string? owner)
     {
         var began = context.Clock.Now();
-        var registrars = silent.IsAnySuspected ? shares.Owners() : null;
+        var registrars = health.View.IsAnySuspected ? shares.Owners() : null;
         for (var draws = 1; ; draws++)
         {
             var id = owner is null ? context.NewId(began) : WithOwner(context.NewId(began), owner);
             if (
                 registrars?.Invoke(grains.GetGrain<ITransactionGrain>(id.ToString()).GetGrainId()) is not { } silo
-                || !silent.IsSuspected(silo)
+                || !health.IsSuspected(silo)
                 || draws == MaxDraws
             )
                 return id;
@@ -126,11 +126,11 @@ internal sealed class TransactionStore(
     {
         var waiting = beginning.WaitAsync(budget.Left, time, cancellationToken);
         waiting.Ignore();
-        if (await silent.MayHoldUpAsync(waiting))
+        if (await health.MayHoldUpAsync(waiting))
             return true;
         cancellationToken.ThrowIfCancellationRequested();
         return beginning.IsFaulted
-            && await silent.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
+            && await health.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
     }
 
     private async Task<TransactionBegun> ResultOfAsync(Task<TransactionBegun> beginning, Failure late)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
@@ -54,7 +55,14 @@ internal sealed class FakeRanges
         Clock = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
         Live = new LiveNodes(new FakeMembership(["n1", "n2", "n3", "n4"], down));
         Grains = grains;
-        Silent = new SilentNodes(options, Live, grains, Time, NullLogger<SilentNodes>.Instance);
+        Health = new HealthMonitor(
+            options,
+            Live,
+            ControlOptions.Default,
+            grains,
+            Time,
+            NullLogger<HealthMonitor>.Instance
+        );
         var storage = new NodeStorage(
             options,
             new StorageOptions(),
@@ -79,7 +87,7 @@ internal sealed class FakeRanges
             local,
             host,
             Live,
-            new LeaderSearch(Live, grains, Time),
+            new LeaderSearch(Live, Health, grains, Time),
             ReplicationOptions.Default,
             grains,
             Time
@@ -105,7 +113,7 @@ internal sealed class FakeRanges
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
 
     /// <summary>It does not run, so it suspects nobody.</summary>
-    public SilentNodes Silent { get; }
+    public HealthMonitor Health { get; }
 
     public HybridLogicalClock Clock { get; }
 

@@ -24,7 +24,7 @@ public sealed class FormerLogCategoriesTests
         using var provider = new EventLog();
         using var factory = new LoggerFactory([provider], options);
 
-        Assert.Equal(isEnabled, factory.CreateLogger<ReplicaCare>().IsEnabled(LogLevel.Information));
+        Assert.Equal(isEnabled, factory.CreateLogger<SupervisorDriver>().IsEnabled(LogLevel.Information));
     }
 
     [Fact]

@@ -80,5 +80,8 @@ public sealed class RangePlacementTests
     }
 
     private static Task<SiloAddress> PlaceAsync(FakeRanges node) =>
-        new RingPlacementDirector(node.Live, node.Cache).PlaceAsync(FakeRanges.Left, [node.Live.Find("n4")!]);
+        new RingPlacementDirector(node.Live, node.Health, node.Cache).PlaceAsync(
+            FakeRanges.Left,
+            [node.Live.Find("n4")!]
+        );
 }

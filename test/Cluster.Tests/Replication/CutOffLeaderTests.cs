@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
@@ -144,7 +145,9 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         held.Dispose();
 
         // The third may have stood by itself first.
-        await range.Host(second).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!);
+        await range
+            .Host(second)
+            .LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Request, activation: null!);
         using var fresh = await range.HoldLeaderAsync([second, third], [second, third]);
         Assert.True(fresh.Leader.Epoch > old.Epoch);
         Assert.False(old.IsStopped, "there are two leaders now");
@@ -185,7 +188,14 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
 
             var standing = range
                 .Order.Select(node =>
-                    range.Host(node).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, activation: null!)
+                    range
+                        .Host(node)
+                        .LeadAsync(
+                            range.Descriptor,
+                            KeyspacePartitioning.Range,
+                            ElectionReason.Request,
+                            activation: null!
+                        )
                 )
                 .ToList();
             WriteResult? won = null;

@@ -1,8 +1,10 @@
 using System.Reflection;
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Ranges;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -148,13 +150,42 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         await range.Host(old).HandOverAsync(leader, heir);
         var result = await _cluster
             .Service<LeaderCampaign>(old)
-            .RunAsync(range.Id, DispatchProxy.Create<IGrainContext, NoActivation>());
+            .RunAsync(range.Id, ElectionReason.Request, DispatchProxy.Create<IGrainContext, NoActivation>());
 
         Assert.SkipWhen(
-            time.GetElapsedTime(began) >= LeaderCampaign.HeirsTurn,
+            time.GetElapsedTime(began) >= ControlOptions.Default.TransferGrace,
             "the machine stood still for the heir's whole turn"
         );
         Assert.Equal((null, heir), (result.Leader, result.SuggestedLeader));
+    }
+
+    [Theory]
+    [InlineData(nameof(ElectionReason.Collection))]
+    [InlineData(nameof(ElectionReason.Operator))]
+    public async Task A_new_leader_logs_why_another_node_has_asked_for_it(string name)
+    {
+        var range = await WatchedRange.CreateAsync(_cluster, $"for-{name.ToLowerInvariant()}");
+        var (first, reason) = (range.Order[0], Enum.Parse<ElectionReason>(name));
+        var grains = _cluster.Service<IGrainFactory>(range.Order[1]);
+        await range.Host(first).UnloadAsync(range.Id, TestContext.Current.CancellationToken);
+
+        await (
+            reason == ElectionReason.Operator
+                ? grains.AskToCampaignAsync(range.Id, $"Silo_{first}", reason)
+                : grains.DemandLeaderAsync(range.Id, reason)
+        );
+
+        Assert.Null(RequestContext.Get(Elections.ReasonKey(range.Id)));
+        await _cluster.UntilAsync(() =>
+            Task.FromResult(
+                _cluster
+                    .Nodes[first]
+                    .Events.Events.Any(logged =>
+                        logged.Message.StartsWith($"range {range.Id}: leading", StringComparison.Ordinal)
+                        && logged.Message.EndsWith($"(cause: {name})", StringComparison.Ordinal)
+                    )
+            )
+        );
     }
 
     private static async Task<WriteResult> PutAtAllAsync(WatchedRange range, Interfaces.Keys.IKeyValueStore keys) =>

@@ -1,42 +1,16 @@
-using System.Net;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Maintenance;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
 public sealed class ReturnedNodesTests
 {
-    private readonly FakeTimeProvider _time = new();
-    private readonly CountedTime _counted;
-
-    public ReturnedNodesTests() => _counted = new(_time);
-
-    [Fact]
-    public void A_node_settles_after_each_return_but_not_when_it_is_first_seen()
-    {
-        var nodes = new ReturnedNodes(_time);
-        nodes.Note("a", Silo(1));
-        nodes.Note("b", Silo(9));
-        Assert.False(nodes.IsSettling("a", Silo(1)));
-        foreach (var generation in (int[])[2, 3])
-        {
-            Assert.True(nodes.IsSettling("a", Silo(generation)));
-            nodes.Note("a", Silo(generation));
-            Assert.False(nodes.IsSettling("b", Silo(9)));
-            _time.Advance(ReturnedNodes.SettlingTime - TimeSpan.FromMilliseconds(1));
-            nodes.Note("a", Silo(generation));
-            Assert.True(nodes.IsSettling("a", Silo(generation)));
-            _time.Advance(TimeSpan.FromMilliseconds(1));
-            Assert.False(nodes.IsSettling("a", Silo(generation)));
-        }
-    }
-
     [LongFact]
-    public async Task A_node_that_came_back_serves_at_once_and_leads_after_it_has_settled()
+    public async Task A_node_that_came_back_serves_at_once_and_does_not_lead_while_it_settles()
     {
         using var directory = new TestDirectory();
         await using var cluster = await StartAsync(directory);
@@ -46,13 +20,10 @@ public sealed class ReturnedNodesTests
         await RestartBestAsync(cluster, range);
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
-        var readings = _counted.Readings;
-        // A leader reads it whenever it would hand over.
-        await cluster.UntilAsync(() => Task.FromResult(_counted.Readings > readings + 20 || range.Leads(best)));
+        var driver = cluster.Service<SupervisorDriver>(range.Order[1]);
+        var enough = driver.Rounds + 12; // a leader may hand over in every fifth round
+        await cluster.UntilAsync(() => Task.FromResult(driver.Rounds >= enough));
         Assert.False(range.Leads(best));
-
-        _time.Advance(ReturnedNodes.SettlingTime);
-        await cluster.UntilAsync(() => Task.FromResult(range.Leads(best)));
     }
 
     [LongFact]
@@ -110,14 +81,14 @@ public sealed class ReturnedNodesTests
         }
     }
 
-    private Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
+    private static Task<GrainDbCluster> StartAsync(TestDirectory directory) =>
         GrainDbCluster.StartAsync(
             directory,
             [1, 1, 1],
             new StorageOptions(),
             new Network(),
             buriesFast: false,
-            (_, services) => services.AddSingleton(new ReturnedNodes(_counted))
+            (_, services) => services.AddSingleton(ControlOptions.Default with { SettlingTime = TimeSpan.MaxValue })
         );
 
     /// <summary>The second node leads afterwards, and the first one has missed a write.</summary>
@@ -127,6 +98,4 @@ public sealed class ReturnedNodesTests
         await range.UntilWrittenAsync(range.Order[1], "key", "while it is away");
         await cluster.RestartAsync(range.Order[0]);
     }
-
-    private static SiloAddress Silo(int generation) => SiloAddress.New(IPAddress.Loopback, 11111, generation);
 }

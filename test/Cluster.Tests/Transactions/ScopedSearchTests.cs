@@ -41,7 +41,7 @@ public sealed class ScopedSearchTests : IDisposable
         _search = new(
             _ranges.Cache,
             _ranges.Live,
-            _ranges.Silent,
+            _ranges.Health,
             coordinators: null!,
             _ranges.Routes,
             _ranges.Clock,

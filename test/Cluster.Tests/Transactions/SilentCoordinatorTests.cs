@@ -41,7 +41,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
 
         _nodes.Silence(2, isKilled);
 
-        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<SilentNodes>(1).IsAnySuspected));
+        await Cluster.UntilAsync(() => Task.FromResult(Cluster.Service<HealthMonitor>(1).View.IsAnySuspected));
         await Task.WhenAll(
             transactions.Select(
                 async (transaction, index) =>

@@ -90,7 +90,7 @@ public sealed class TransactionSearchTests
         using var search = new TransactionSearch(
             _ranges.Cache,
             _ranges.Live,
-            _ranges.Silent,
+            _ranges.Health,
             coordinators: null!,
             _ranges.Routes,
             _ranges.Clock,

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -23,6 +24,7 @@ internal static class Commands
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
+               GrainDb.Simulation --control (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--course X] [--policy X] [--tiny | --no-tiny]
 
@@ -35,6 +37,7 @@ internal static class Commands
           --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
+          --control     of the control plane; variants: see ControlFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -62,7 +65,7 @@ internal static class Commands
         ConflictPolicy? policy = null;
         var from = 1;
         var options = RunOptions.Any;
-        var (isTracing, keepsGoing, isEventual) = (false, false, false);
+        var (isTracing, keepsGoing, isEventual, isControl) = (false, false, false, false);
         string? variant = null;
         for (var i = 0; i < arguments.Length; i++)
         {
@@ -73,6 +76,7 @@ internal static class Commands
                 "--seeds" => TryNumber(next, number => seeds = number, ref i),
                 "--from" => TryNumber(next, number => from = number, ref i),
                 "--variant" => next.Length > 0 && TakeVariant(next) && i++ >= 0,
+                "--control" => isControl = true,
                 "--eventual" => isEventual = true,
                 "--course" => Enum.TryParse<EventualCourse>(next, out var named)
                     && (course = named) is not null
@@ -105,8 +109,9 @@ internal static class Commands
                 return Wrong(errors);
         }
 
-        Type[] lists = isEventual
-            ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
+        Type[] lists =
+            isControl ? [typeof(ControlFaults)]
+            : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
             :
             [
                 typeof(ReplicationFaults),
@@ -126,6 +131,14 @@ internal static class Commands
         }
 
         using var error = list is null ? null : DeliberateErrors.Make(list, variant);
+        if (isControl)
+            return
+                (seed is null) == (seeds is null)
+                || (isTracing && seed is null)
+                || isEventual
+                || options != RunOptions.Any
+                ? Wrong(errors)
+                : ControlCommands.Execute(seed ?? from, seeds ?? 1, isTracing ? new Trace(output) : Trace.None, output);
         if (isEventual)
         {
             var isTiny = (list is null ? options : options.Plain()).TinyBounds;

@@ -29,6 +29,9 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     /// <summary>Told of every message that finds a link cut or its receiver dead.</summary>
     public Action<Message>? Lost { get; set; }
 
+    /// <summary>Chooses messages that are lost on any link.</summary>
+    public Func<Message, bool>? Drops { get; set; }
+
     /// <summary>Attaches the process that now answers under its name.</summary>
     public void Attach(SimulatedProcess process) => _processes[process.Name] = process;
 
@@ -114,6 +117,7 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     {
         if (
             _cut.Contains((message.From, message.To))
+            || Drops?.Invoke(message) == true
             || !_processes.TryGetValue(message.To, out var process)
             || !process.IsAlive
             || (onlyTo is not null && onlyTo != process)

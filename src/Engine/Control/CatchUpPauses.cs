@@ -1,6 +1,6 @@
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Maintenance;
+namespace GrainDb.Engine.Control;
 
 /// <summary>
 /// Says when a range is woken for voters that lack records: at once for each of their silos, then after pauses that

@@ -1,8 +1,8 @@
-using GrainDb.Grains.Maintenance;
+using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Time.Testing;
 
-namespace GrainDb.Cluster.Tests.Replication;
+namespace GrainDb.Engine.Tests.Control;
 
 public sealed class CatchUpPausesTests
 {

@@ -1,0 +1,27 @@
+namespace GrainDb.Engine.Control;
+
+/// <summary>Deliberate errors of the control plane. See <c>DeliberateError</c>.</summary>
+internal static class ControlFaults
+{
+#if DEBUG
+    public static readonly DeliberateError
+#else
+    public const bool // false, so that the compiler leaves their branches out
+#endif
+        // A node that is stopping still campaigns.
+        IgnoreDrain = new(),
+        // Silence is measured in time, so a node blames others for its own pause.
+        CountSeconds = new(),
+        // A leader without a quorum stays.
+        NeverStepDown = new(),
+        // A leader without a quorum waits for its last records before it hands over.
+        DrainWithoutQuorum = new(),
+        // Only the first voter of a range's order campaigns.
+        OnlyFirstCampaigns = new(),
+        // A leader hands over without reading the catalog again.
+        StaleCatalog = new(),
+        // A leader hands over again at once to a node that has lost its election.
+        NoBackoff = new(),
+        // A request makes the old leader campaign against its transferee.
+        NoTransferGrace = new();
+}

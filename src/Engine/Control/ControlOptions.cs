@@ -1,0 +1,51 @@
+using GrainDb.Engine.Time;
+
+namespace GrainDb.Engine.Control;
+
+/// <summary>The times of the control plane. Safety depends on none of them.</summary>
+internal sealed record ControlOptions
+{
+    public static readonly ControlOptions Default = new();
+
+    /// <summary>The pause between two rounds of pings.</summary>
+    public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Rounds without an answer after which requests go around a node, where that ends nothing.</summary>
+    public int RoundsUntilSuspected { get; init; } = 2;
+
+    /// <summary>Rounds without an answer after which requests do without a node. Longer than a lease.</summary>
+    public int RoundsUntilSilent { get; init; } = 5;
+
+    /// <summary>How long no leader hands over to a node that has returned, and is busy with its start.</summary>
+    public TimeSpan SettlingTime { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often each supervisor gets a tick.</summary>
+    public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The least time between two actions of one supervisor.</summary>
+    public TimeSpan ActionPause { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after the end of a lease no voter campaigns: a heartbeat may be about to arrive.</summary>
+    public TimeSpan LeaseMargin { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long a voter waits for each one before it, after their leader fell silent.</summary>
+    public TimeSpan Turn { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The same for a range without a leader, whose replicas may have to load first.</summary>
+    public TimeSpan ColdTurn { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long after a leader has stepped down only its transferee campaigns.</summary>
+    public TimeSpan TransferGrace { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The pauses between handovers to a node that loses its elections.</summary>
+    public Backoff TransferPauses { get; init; } = new(TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(2));
+
+    /// <summary>How long a leader waits for its transferee to catch up, before it hands over all the same.</summary>
+    public TimeSpan CatchUpTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>The same for an operator's transfer, which then fails.</summary>
+    public TimeSpan TransferTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a transferee may take to win. With a released lease it needs milliseconds.</summary>
+    public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(3);
+}

@@ -1,0 +1,53 @@
+namespace GrainDb.Engine.Control;
+
+/// <summary>Why a node campaigns. The names appear in logs, and travel between nodes.</summary>
+internal enum ElectionReason
+{
+    /// <summary>A request found no leader.</summary>
+    Request,
+
+    /// <summary>The lease of the leader ended without a heartbeat.</summary>
+    LeaderSilent,
+
+    /// <summary>The range holds sagas or leases, or spans regions, and had no leader.</summary>
+    AlwaysLed,
+
+    /// <summary>The leader had no quorum, and stepped down.</summary>
+    NoQuorum,
+
+    /// <summary>This node is the first in the range's order that can lead.</summary>
+    Preferred,
+
+    /// <summary>The leader's node had no room for writes.</summary>
+    LeaderFull,
+
+    /// <summary>The leader's node is stopping.</summary>
+    Drain,
+
+    /// <summary>An operator transferred the leadership.</summary>
+    Operator,
+
+    /// <summary>The transferee of a handover did not win.</summary>
+    TransferFailed,
+
+    /// <summary>The range is changing its nodes.</summary>
+    Move,
+
+    /// <summary>The range is being split, or was split off.</summary>
+    Split,
+
+    /// <summary>A forced failover created the range.</summary>
+    Failover,
+
+    /// <summary>A replica is lost, or lacks records.</summary>
+    Repair,
+
+    /// <summary>The idle range has old versions to collect.</summary>
+    Collection,
+
+    /// <summary>A node is searching for the outcome of a transaction.</summary>
+    TransactionSearch,
+
+    /// <summary>A node of another region or an earlier release asked. Such calls carry no reason.</summary>
+    Remote,
+}

@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Control;
+
+/// <summary>What one node thinks of all nodes. Immutable. It is a hint, so no safety rule may depend on it.</summary>
+internal sealed class HealthView(ImmutableDictionary<string, NodeVerdict> nodes)
+{
+    public ImmutableDictionary<string, NodeVerdict> Nodes { get; } = nodes;
+
+    public bool IsAnySuspected { get; } = nodes.Values.Any(node => node.IsSuspected);
+
+    /// <summary>An unknown node is dead.</summary>
+    public NodeVerdict this[string node] => Nodes.GetValueOrDefault(node);
+
+    /// <summary>Whether a node should get leaderships. Nothing else decides that.</summary>
+    public bool CanLead(string node) =>
+        this[node] is { IsUp: true, IsSilent: false, IsStopping: false, HasWrongClock: false };
+
+    /// <summary>The nodes that are up: first those that can lead, last the silent ones, else in their order.</summary>
+    public IEnumerable<string> Rank(IEnumerable<string> order) =>
+        order.Where(node => this[node].IsUp).OrderBy(node => (!CanLead(node), this[node].IsSilent));
+
+    /// <summary>The first of <see cref="Rank"/>; null if no node is up.</summary>
+    public string? FirstToLead(IEnumerable<string> order) => Rank(order).FirstOrDefault();
+
+    /// <summary>Whether the voters have no majority in the regions that this node reaches.</summary>
+    public bool IsCutOff(ReplicaDescriptor[] voters) =>
+        voters.Length > 0 && voters.Count(voter => this[voter.Node].IsCutOff) * 2 >= voters.Length;
+}

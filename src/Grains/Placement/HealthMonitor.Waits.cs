@@ -1,0 +1,72 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Engine.Control;
+
+namespace GrainDb.Grains.Placement;
+
+/// <summary>Waits for calls, and gives up on nodes that do not answer.</summary>
+internal sealed partial class HealthMonitor
+{
+    /// <summary>How long a call that needs no suspected node may take on a busy machine.</summary>
+    private static readonly TimeSpan SlowCall = TimeSpan.FromMilliseconds(150);
+
+    // Completes with the next round in which a node is suspected. A token, because many calls wait for it, and most end
+    // before.
+    private volatile CancellationTokenSource _alarm = new();
+
+    /// <summary>Waits until a call ends, or is slow while a node is suspected. Returns true for the latter.</summary>
+    public async Task<bool> MayHoldUpAsync(Task call)
+    {
+        while (!call.IsCompleted)
+        {
+            var alarm = _alarm.Token;
+            var isSuspected = View.IsAnySuspected;
+            await Quietly(isSuspected ? call.WaitAsync(SlowCall, Time) : call.WaitAsync(alarm));
+            if (isSuspected && View.IsAnySuspected && !call.IsCompleted)
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Waits until a call to a node ends, however it does. Returns false if the node is silent before; the call may
+    /// still reach it.
+    /// </summary>
+    public Task<bool> EndsBeforeSilenceAsync(string name, Task call) =>
+        EndsBeforeAsync(name, static verdict => verdict.IsSilent, call);
+
+    /// <summary>Waits for the answer to a call to a node.</summary>
+    /// <exception cref="TimeoutException">The node is silent. The call may still reach it.</exception>
+    public Task<T> UnlessSilentAsync<T>(string name, Task<T> call) =>
+        UnlessAsync(name, static verdict => verdict.IsSilent, call);
+
+    /// <summary>The same for a caller that has another way, and gives up sooner.</summary>
+    /// <exception cref="TimeoutException">The node is suspected. The call may still reach it.</exception>
+    public Task<T> UnlessSuspectedAsync<T>(string name, Task<T> call) =>
+        UnlessAsync(name, static verdict => verdict.IsSuspected, call);
+
+    private static ConfiguredTaskAwaitable Quietly(Task task) =>
+        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    private async Task<T> UnlessAsync<T>(string name, Func<NodeVerdict, bool> givesUp, Task<T> call) =>
+        await EndsBeforeAsync(name, givesUp, call)
+            ? await call
+            : throw new TimeoutException($"node {name} does not answer");
+
+    private async Task<bool> EndsBeforeAsync(string name, Func<NodeVerdict, bool> givesUp, Task call)
+    {
+        while (!call.IsCompleted)
+        {
+            var alarm = _alarm.Token;
+            if (givesUp(View[name]))
+            {
+                call.Ignore();
+                return false;
+            }
+
+            await Quietly(call.WaitAsync(alarm));
+        }
+
+        return true;
+    }
+}

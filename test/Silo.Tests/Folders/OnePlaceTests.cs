@@ -1,0 +1,41 @@
+using System.Text.RegularExpressions;
+
+namespace GrainDb.Silo.Tests.Folders;
+
+/// <summary>Each decision of the control plane has one place. Change that place instead of adding another.</summary>
+public sealed class OnePlaceTests
+{
+    private static readonly string[] Folders = ["Grains", "Engine/Control"];
+
+    private static readonly Lazy<(string Name, string Text)[]> Source = new(() =>
+        [
+            .. Folders
+                .SelectMany(folder =>
+                    Directory.EnumerateFiles(
+                        Path.Combine(Repository.Root, "src", folder),
+                        "*.cs",
+                        SearchOption.AllDirectories
+                    )
+                )
+                .Select(file => (Path.GetFileNameWithoutExtension(file), File.ReadAllText(file))),
+        ]
+    );
+
+    [Theory]
+    [InlineData(@"new RangeLeader\(", "ReplicaHost")]
+    [InlineData(@"\.LeadAsync\(", "LeaderCampaign")]
+    [InlineData(@"\.StandAsync\b", "Elections")]
+    [InlineData(@"\.WakeAsync\b", "Elections LeaderRoute SagaSupervisor")] // a probe, and the grain of a saga
+    [InlineData(@"bool CanLead\(", "HealthView")]
+    [InlineData(@"\b(IsStopping|HasWrongClock)\b", "CampaignGate HealthView NodeHealth NodeVerdict")]
+    public void Only_these_files_have(string pattern, string files) =>
+        Assert.Equal(
+            files.Split(' '),
+            Source
+                .Value.Where(file =>
+                    Regex.IsMatch(file.Text, pattern, RegexOptions.ExplicitCapture, Regex.InfiniteMatchTimeout)
+                )
+                .Select(file => file.Name)
+                .Order(StringComparer.Ordinal)
+        );
+}

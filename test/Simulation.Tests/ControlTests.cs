@@ -1,0 +1,47 @@
+using GrainDb.Engine.Control;
+using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>Who leads under faults, and proof that each property notices its error.</summary>
+public sealed class ControlTests
+{
+    [Fact]
+    public void No_seed_breaks_a_promise() =>
+        Assert.Empty(
+            Enumerable
+                .Range(Effort.FirstSeed, Effort.Of(12, 500))
+                .AsParallel()
+                .Select(seed => ControlRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
+                .OfType<string>()
+                .ToList()
+        );
+
+    [Theory]
+    [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
+    [InlineData(nameof(ControlFaults.CountSeconds), 1, "a paused node suspects")]
+    [InlineData(nameof(ControlFaults.NeverStepDown), 1, "does not serve within")]
+    [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 4, "does not serve within")]
+    [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]
+    [InlineData(nameof(ControlFaults.StaleCatalog), 1, "than one handover")]
+    [InlineData(nameof(ControlFaults.NoBackoff), 1, "twice in one back-off")]
+    [InlineData(nameof(ControlFaults.NoTransferGrace), 1, "against its transferee")]
+    public void An_error_breaks_its_property(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        SeedSearch.Notices(error, seed, each =>
+            ControlRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true
+        );
+    }
+
+    [Fact]
+    public void A_seed_says_everything() => Assert.Equal(TraceOf(3), TraceOf(3));
+
+    private static string TraceOf(int seed)
+    {
+        using var lines = new StringWriter();
+        ControlRun.One(seed, new Trace(lines));
+        return lines.ToString();
+    }
+}
