@@ -41,7 +41,7 @@ running() {
 
 names() { cat "$data/run/nodes"; } # every node of the cluster, with commas
 
-# The nodes that hold the first meta range, of those that the cluster began with: an odd number of at most 7. Every
+# The nodes that hold the first catalog, of those that the cluster began with: an odd number of at most 7. Every
 # start must name the same.
 bootstrap() {
     { cat "$data/run/first-nodes" 2>/dev/null || names; } | awk -F, '{

@@ -79,7 +79,7 @@ public static class GrainDbNode
             provider.GetRequiredService<DatabaseTime>(),
             HybridLogicalClock.DefaultMaxOffset
         ));
-        services.AddSingleton<FarNodes>();
+        services.AddSingleton<RemoteNodes>();
         services.AddSingleton<LiveNodes>();
         services.AddPart<HealthMonitor>();
         GrainSearch.AddTo(services);
@@ -147,7 +147,7 @@ public static class GrainDbNode
         services.AddSingleton<ReaderChanges>();
         services.AddPart<SupervisorDriver>();
         services.AddPart<RangeDemands>();
-        services.AddPart<WideRanges>();
+        services.AddPart<MultiRegionRanges>();
         services.AddSingleton<IRegions, RegionViews>();
         services.AddPart<RegionInstruments>();
         services.AddPart<LeaderDrain>();

@@ -3,12 +3,12 @@ namespace GrainDb.Testing;
 /// <summary>
 /// Silos that start or stop together write their status into the membership table one after the other. Of two writes on
 /// one version one fails, and Orleans repeats it only after 2 to 4 seconds. A turn is a courtesy: a silo that does not
-/// get it within <see cref="Patience"/> goes on without.
+/// get it within <see cref="TurnTimeout"/> goes on without.
 /// </summary>
 /// <param name="turn">Free when it can be entered. All silos of the cluster share it.</param>
 internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(3);
 
     private bool _isHeld;
 
@@ -37,7 +37,7 @@ internal sealed class MembershipTurn(SemaphoreSlim turn) : ILifecycleParticipant
     private async Task TakeAsync(CancellationToken cancellationToken)
     {
         if (!_isHeld && !cancellationToken.IsCancellationRequested)
-            _isHeld = await turn.WaitAsync(Patience, CancellationToken.None);
+            _isHeld = await turn.WaitAsync(TurnTimeout, CancellationToken.None);
     }
 
     private Task Release(CancellationToken cancellationToken)

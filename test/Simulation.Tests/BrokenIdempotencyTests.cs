@@ -14,7 +14,7 @@ public sealed class BrokenIdempotencyTests
     public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(IdempotencyFaults), error);
-        SeedSearch.Notices(error, seed, new RunOptions { Transactions = true, Script = Script.None });
+        SeedSearch.Notices(error, seed, new RunOptions { Transactions = true, Scenario = Scenario.None });
     }
 
     [Fact]
@@ -23,7 +23,7 @@ public sealed class BrokenIdempotencyTests
         const string Error = nameof(IdempotencyFaults.ForgetOldest);
         using var made = DeliberateErrors.Make(typeof(IdempotencyFaults), Error);
         SeedSearch.Notices(Error, knownSeed: 5, seed =>
-            EventualRun.One(seed, EventualCourse.None, ConflictPolicy.Counter, Core.Trace.None).Violations.Count > 0
+            EventualRun.One(seed, EventualScenario.None, ConflictPolicy.Counter, Core.Trace.None).Violations.Count > 0
         );
     }
 

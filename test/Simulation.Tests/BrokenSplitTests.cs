@@ -13,16 +13,16 @@ public sealed class BrokenSplitTests
     private static readonly string[] NotHere = [nameof(SplittingFaults.CollectMeanwhile)];
 
     [Theory]
-    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Script.None), 1)]
-    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Script.None), 8)]
-    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Script.None), 34)]
-    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Script.None), 18)]
-    [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Script.GivenUp), 1)]
-    public void An_error_is_noticed(string error, bool transactions, string script, int seed)
+    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 8)]
+    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.None), 34)]
+    [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Scenario.None), 18)]
+    [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Scenario.GivenUp), 1)]
+    public void An_error_is_noticed(string error, bool transactions, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(SplittingFaults), error);
         SeedSearch.Notices(
@@ -32,13 +32,13 @@ public sealed class BrokenSplitTests
             {
                 Transactions = transactions,
                 Splits = true,
-                Script = Enum.Parse<Script>(script),
+                Scenario = Enum.Parse<Scenario>(scenario),
             }
         );
     }
 
     [Fact]
-    public void Every_error_has_a_course()
+    public void Every_error_has_a_scenario()
     {
         var named = typeof(BrokenSplitTests)
             .GetMethod(nameof(An_error_is_noticed))!

@@ -22,27 +22,27 @@ public sealed class BrokenTransactionTests
     ];
 
     [Theory]
-    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Script.None), 1)]
-    [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(TransactionFaults.NoRaise), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Script.LateDecision), 13)]
-    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Script.ClocksApart), 3)]
-    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Script.None), 512)]
-    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Script.None), 1)]
-    [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Script.None), 1)]
-    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Script.LateDecision), 3)]
-    [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(CoordinatorFaults.SettleEarly), nameof(Script.None), 2)]
-    [InlineData(nameof(CoordinatorFaults.AckBeforeDecision), nameof(Script.None), 1)]
-    [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Script.None), 1)]
-    [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Script.ClocksApart), 1)]
-    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Script.LateDecision), 36)]
-    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Script.None), 82)]
-    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Script.None), 17)]
-    [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Script.None), 1)]
-    [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Script.ClocksApart), 5)]
-    public void An_error_is_noticed(string error, string script, int seed)
+    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Scenario.None), 1)]
+    [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.NoRaise), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Scenario.LateDecision), 13)]
+    [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Scenario.ClocksApart), 3)]
+    [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Scenario.None), 512)]
+    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Scenario.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Scenario.None), 1)]
+    [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Scenario.LateDecision), 3)]
+    [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.SettleEarly), nameof(Scenario.None), 2)]
+    [InlineData(nameof(CoordinatorFaults.AckBeforeDecision), nameof(Scenario.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Scenario.None), 1)]
+    [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Scenario.LateDecision), 36)]
+    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.None), 82)]
+    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 17)]
+    [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]
+    [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 5)]
+    public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(
             DeliberateErrors.NamesIn(typeof(TransactionFaults)).Contains(error)
@@ -53,14 +53,14 @@ public sealed class BrokenTransactionTests
         var options = new RunOptions
         {
             Transactions = true,
-            Script = Enum.Parse<Script>(script),
+            Scenario = Enum.Parse<Scenario>(scenario),
             Histories = error == nameof(TransactionFaults.HistoryPastIntent),
         };
         SeedSearch.Notices(error, seed, options);
     }
 
     [Fact]
-    public void Every_error_has_a_course()
+    public void Every_error_has_a_scenario()
     {
         var named = typeof(BrokenTransactionTests)
             .GetMethod(nameof(An_error_is_noticed))!

@@ -9,42 +9,42 @@ namespace GrainDb.Simulation.Tests;
 public sealed class BrokenVariantTests
 {
     [Theory]
-    [InlineData(nameof(ReplicationFaults.NoRecheck), nameof(Script.OldVoters), 1)]
-    [InlineData(nameof(ReplicationFaults.SingleMajority), nameof(Script.None), 19)]
-    [InlineData(nameof(ReplicationFaults.OldEpochCommit), nameof(Script.FigureEight), 3)]
-    [InlineData(nameof(ReplicationFaults.NoRestartWait), nameof(Script.StaleLease), 1)]
-    [InlineData(nameof(ReplicationFaults.AnyRelease), nameof(Script.LateRelease), 7)]
-    [InlineData(nameof(ReplicationFaults.NoSelfPromise), nameof(Script.None), 135)]
-    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Script.None), 24)]
-    [InlineData(nameof(ReplicationFaults.AckLastLsn), nameof(Script.LooseEnd), 1)]
-    [InlineData(nameof(ReplicationFaults.CommitUnverified), nameof(Script.None), 7)]
-    [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Script.None), 2)]
-    [InlineData(nameof(ReplicationFaults.MajorityOffByOne), nameof(Script.None), 1)]
-    [InlineData(nameof(ReplicationFaults.SkipEpochCheck), nameof(Script.None), 65)]
-    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Script.StaleLease), 247)]
-    [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Script.None), 36)]
-    [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Script.StaleLease), 3)]
-    [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Script.None), 1)]
-    [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Script.SourceMovesOn), 1)]
-    [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Script.Transfers), 1)]
-    [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Script.None), 9)]
-    [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Script.None), 1)]
-    [InlineData(nameof(ReplicationFaults.BreakOffTransfers), nameof(Script.LongCatchUp), 1)]
-    public void An_error_is_noticed(string error, string script, int seed)
+    [InlineData(nameof(ReplicationFaults.NoRecheck), nameof(Scenario.OldVoters), 1)]
+    [InlineData(nameof(ReplicationFaults.SingleMajority), nameof(Scenario.None), 19)]
+    [InlineData(nameof(ReplicationFaults.OldEpochCommit), nameof(Scenario.FigureEight), 3)]
+    [InlineData(nameof(ReplicationFaults.NoRestartWait), nameof(Scenario.StaleLease), 1)]
+    [InlineData(nameof(ReplicationFaults.AnyRelease), nameof(Scenario.LateRelease), 7)]
+    [InlineData(nameof(ReplicationFaults.NoSelfPromise), nameof(Scenario.None), 135)]
+    [InlineData(nameof(ReplicationFaults.TruncateAlways), nameof(Scenario.None), 24)]
+    [InlineData(nameof(ReplicationFaults.AckLastLsn), nameof(Scenario.LooseEnd), 1)]
+    [InlineData(nameof(ReplicationFaults.CommitUnverified), nameof(Scenario.None), 7)]
+    [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Scenario.None), 2)]
+    [InlineData(nameof(ReplicationFaults.MajorityOffByOne), nameof(Scenario.None), 1)]
+    [InlineData(nameof(ReplicationFaults.SkipEpochCheck), nameof(Scenario.None), 65)]
+    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Scenario.StaleLease), 247)]
+    [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Scenario.None), 36)]
+    [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Scenario.StaleLease), 3)]
+    [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Scenario.None), 1)]
+    [InlineData(nameof(ReplicationFaults.UnfencedFetch), nameof(Scenario.SourceMovesOn), 1)]
+    [InlineData(nameof(ReplicationFaults.NoLowWater), nameof(Scenario.Transfers), 1)]
+    [InlineData(nameof(ReplicationFaults.ReaderCounts), nameof(Scenario.None), 9)]
+    [InlineData(nameof(ReplicationFaults.HalfStaleness), nameof(Scenario.None), 1)]
+    [InlineData(nameof(ReplicationFaults.BreakOffTransfers), nameof(Scenario.LongCatchUp), 1)]
+    public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(ReplicationFaults), error);
         var needsRegions = error is nameof(ReplicationFaults.ReaderCounts) or nameof(ReplicationFaults.HalfStaleness);
         var options = new RunOptions
         {
             Transactions = false,
-            Script = Enum.Parse<Script>(script),
+            Scenario = Enum.Parse<Scenario>(scenario),
             Regions = needsRegions,
         };
         SeedSearch.Notices(error, seed, options);
     }
 
     [Fact]
-    public void Every_error_has_a_course()
+    public void Every_error_has_a_scenario()
     {
         var named = typeof(BrokenVariantTests)
             .GetMethod(nameof(An_error_is_noticed))!

@@ -17,7 +17,7 @@ public sealed class BrokenWriteIdTests
     public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(WriteIdFaults), error);
-        SeedSearch.Notices(error, seed, new RunOptions { Transactions = false, Script = Script.None });
+        SeedSearch.Notices(error, seed, new RunOptions { Transactions = false, Scenario = Scenario.None });
     }
 
     [Fact]

@@ -26,7 +26,7 @@ public sealed class EventualTests
     [Fact]
     public void No_seed_breaks_a_promise()
     {
-        List<EventualRunResult> results = Run(Some, course: null, policy: null);
+        List<EventualRunResult> results = Run(Some, scenario: null, policy: null);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
@@ -40,7 +40,7 @@ public sealed class EventualTests
     [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
-        var results = Run(Few, EventualCourse.None, policy: null, isTiny: true);
+        var results = Run(Few, EventualScenario.None, policy: null, isTiny: true);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
@@ -51,7 +51,7 @@ public sealed class EventualTests
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var results = Run(Few, EventualCourse.Regions, policy: null);
+        var results = Run(Few, EventualScenario.Regions, policy: null);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
@@ -65,7 +65,7 @@ public sealed class EventualTests
     [InlineData(ConflictPolicy.Register)]
     public void No_seed_of_a_data_type_breaks_a_promise(ConflictPolicy policy)
     {
-        var results = Run(Few, EventualCourse.None, policy);
+        var results = Run(Few, EventualScenario.None, policy);
         var violations = results
             .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
             .ToList();
@@ -81,30 +81,30 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved, 3)]
     [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted, 135)]
     public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says, int seed) =>
-        IsNoticed(error, EventualCourse.None, policy, says, seed);
+        IsNoticed(error, EventualScenario.None, policy, says, seed);
 
     [Theory]
-    [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualCourse.PowerLoss), Lost, 1)]
-    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualCourse.None), Puts, 56)]
-    [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualCourse.LostWitness), Lost, 1)]
-    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualCourse.LostCoordinator), Lost, 1)]
-    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualCourse.Crowd), Dots, 3)]
-    [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualCourse.Forgetting), Back, 31)]
-    [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualCourse.Forgetting), Back, 52)]
-    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualCourse.Forgetting), Back, 135)]
-    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualCourse.None), Back, 98)]
-    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualCourse.CutOffMove), Lost, 10)]
-    [InlineData(nameof(EventualFaults.CountFarReplicas), nameof(EventualCourse.Regions), Lost, 67)]
-    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualCourse.Regions), Lost, 24)]
-    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualCourse.Crowd), Lost, 131)]
-    [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualCourse.LostWitness), Lost, 11)]
-    [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualCourse.Crowd), Lost, 3)]
-    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualCourse.None), Sums, 26)]
-    public void An_error_is_noticed(string error, string course, string says, int seed) =>
-        IsNoticed(error, Enum.Parse<EventualCourse>(course), policy: null, says, seed);
+    [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualScenario.PowerLoss), Lost, 1)]
+    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.None), Puts, 56)]
+    [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualScenario.LostWitness), Lost, 1)]
+    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualScenario.LostCoordinator), Lost, 1)]
+    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualScenario.Crowd), Dots, 3)]
+    [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualScenario.Forgetting), Back, 31)]
+    [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualScenario.Forgetting), Back, 52)]
+    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualScenario.Forgetting), Back, 135)]
+    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualScenario.None), Back, 98)]
+    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualScenario.CutOffMove), Lost, 10)]
+    [InlineData(nameof(EventualFaults.CountRemoteReplicas), nameof(EventualScenario.Regions), Lost, 67)]
+    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualScenario.Regions), Lost, 24)]
+    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualScenario.Crowd), Lost, 131)]
+    [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualScenario.LostWitness), Lost, 11)]
+    [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualScenario.Crowd), Lost, 3)]
+    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualScenario.None), Sums, 26)]
+    public void An_error_is_noticed(string error, string scenario, string says, int seed) =>
+        IsNoticed(error, Enum.Parse<EventualScenario>(scenario), policy: null, says, seed);
 
     [Fact]
-    public void Every_error_has_a_course()
+    public void Every_error_has_a_scenario()
     {
         string[] tests = [nameof(An_error_is_noticed), nameof(An_error_of_a_data_type_is_noticed)];
         var named = tests
@@ -122,20 +122,26 @@ public sealed class EventualTests
         Assert.NotEqual(TraceOf(3), TraceOf(4));
     }
 
-    private static void IsNoticed(string error, EventualCourse course, ConflictPolicy? policy, string says, int seed)
+    private static void IsNoticed(
+        string error,
+        EventualScenario scenario,
+        ConflictPolicy? policy,
+        string says,
+        int seed
+    )
     {
         using var made = DeliberateErrors.Make(typeof(EventualFaults), error);
         // A broken machine may break more than the promise that is looked for.
         SeedSearch.Notices(error, seed, each =>
             EventualRun
-                .One(each, course, policy, Trace.None)
+                .One(each, scenario, policy, Trace.None)
                 .Violations.Any(violation => violation.Contains(says, StringComparison.Ordinal))
         );
     }
 
     private static List<EventualRunResult> Run(
         int many,
-        EventualCourse? course,
+        EventualScenario? scenario,
         ConflictPolicy? policy,
         bool isTiny = false
     ) =>
@@ -143,14 +149,14 @@ public sealed class EventualTests
             .. Enumerable
                 .Range(Effort.FirstSeed, many)
                 .AsParallel()
-                .Select(seed => EventualRun.One(seed, course, policy, Trace.None, isTiny))
+                .Select(seed => EventualRun.One(seed, scenario, policy, Trace.None, isTiny))
                 .OrderBy(result => result.Seed),
         ];
 
     private static string TraceOf(int seed)
     {
         using var lines = new StringWriter();
-        EventualRun.One(seed, course: null, policy: null, new Trace(lines));
+        EventualRun.One(seed, scenario: null, policy: null, new Trace(lines));
         return lines.ToString();
     }
 }

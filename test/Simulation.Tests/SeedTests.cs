@@ -50,7 +50,7 @@ public sealed class SeedTests
         {
             Expiries = true,
             Splits = true,
-            Script = Script.None,
+            Scenario = Scenario.None,
         };
 
         var summary = Seeds.Run(Effort.FirstSeed, seeds, options, keepsGoing: false, result =>
@@ -73,7 +73,7 @@ public sealed class SeedTests
             {
                 TinyBounds = true,
                 Transactions = true,
-                Script = Script.None,
+                Scenario = Scenario.None,
             },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
@@ -107,7 +107,7 @@ public sealed class SeedTests
         {
             Transactions = true,
             Splits = true,
-            Script = Script.None,
+            Scenario = Scenario.None,
         };
         Seeds.Run(99_729_193, 1, options.Plain(), keepsGoing: false, result => violations.AddRange(result.Violations));
         Assert.Empty(violations);
@@ -127,7 +127,7 @@ public sealed class SeedTests
             {
                 Transactions = transactions,
                 Splits = true,
-                Script = Script.None,
+                Scenario = Scenario.None,
             },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
@@ -149,7 +149,7 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             Effort.FirstSeed,
             WithTransactions,
-            new RunOptions { Moves = true, Script = Script.None },
+            new RunOptions { Moves = true, Scenario = Scenario.None },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
@@ -166,7 +166,7 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             Effort.FirstSeed,
             seeds,
-            new RunOptions { TinyMemory = true, Script = Script.None },
+            new RunOptions { TinyMemory = true, Scenario = Scenario.None },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
@@ -197,7 +197,7 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             Effort.FirstSeed,
             WithTransactions,
-            new RunOptions { Script = Script.GivenUp },
+            new RunOptions { Scenario = Scenario.GivenUp },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
@@ -205,18 +205,18 @@ public sealed class SeedTests
         Progress.Exceeds(WithTransactions, summary.Splits, "splits");
     }
 
-    /// <summary>Courses that chance takes too rarely, and in which errors of transactions show.</summary>
+    /// <summary>Scenarios that chance takes too rarely, and in which errors of transactions show.</summary>
     [Theory]
-    [InlineData(nameof(Script.ClocksApart), 5, 40)]
-    [InlineData(nameof(Script.LateDecision), 3, 20)]
-    public void No_seed_of_a_course_breaks_a_promise(string script, int few, int many)
+    [InlineData(nameof(Scenario.ClocksApart), 5, 40)]
+    [InlineData(nameof(Scenario.LateDecision), 3, 20)]
+    public void No_seed_of_a_scenario_breaks_a_promise(string scenario, int few, int many)
     {
         var seeds = Effort.Of(few, many);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
             seeds,
-            new RunOptions { Script = Enum.Parse<Script>(script) },
+            new RunOptions { Scenario = Enum.Parse<Scenario>(scenario) },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
@@ -231,7 +231,7 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             Effort.FirstSeed,
             Effort.Of(3, 100),
-            new RunOptions { Script = Script.LongCatchUp },
+            new RunOptions { Scenario = Scenario.LongCatchUp },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
@@ -248,7 +248,7 @@ public sealed class SeedTests
     private static string TraceOf(int seed)
     {
         using var lines = new StringWriter();
-        Run.One(seed, new RunOptions { Script = Script.None }, new Trace(lines));
+        Run.One(seed, new RunOptions { Scenario = Scenario.None }, new Trace(lines));
         return lines.ToString();
     }
 }

@@ -87,12 +87,12 @@ internal static class Run
         var historian =
             (options.Histories ?? world.NewRandom("histories").Next(3) == 0) ? new HistoryReader(cluster) : null;
         var troubles = new Troublemaker(cluster);
-        var runner = new ScriptRunner(cluster);
+        var runner = new ScenarioRunner(cluster);
         cluster.Splitter = new Splitter(cluster, troubles);
         cluster.Rebalancer = new Rebalancer(cluster, troubles);
         cluster.Readers = profile.HasRegions ? new ReaderKeeper(cluster) : null;
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
-        if (profile.Script == Script.None && options.WantsTinyMemory(world.NewRandom("memory")))
+        if (profile.Scenario == Scenario.None && options.WantsTinyMemory(world.NewRandom("memory")))
             SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
                 cluster.AreThingsBreaking
             );

@@ -7,24 +7,26 @@ internal sealed record RunOptions
 {
     public static readonly RunOptions Any = new();
 
-    /// <summary>The course of events that is wanted; null for any.</summary>
-    public Script? Script { get; init; }
+    /// <summary>The scenario that is wanted; null for any.</summary>
+    public Scenario? Scenario { get; init; }
 
     /// <summary>Whether clients work in transactions; null for in some runs.</summary>
     public bool? Transactions { get; init; }
 
-    /// <summary>Whether ranges are split; null for in some runs. Not in runs that follow a course.</summary>
+    /// <summary>Whether ranges are split; null for in some runs. Not in runs that follow a scenario.</summary>
     public bool? Splits { get; init; }
 
-    /// <summary>Whether nodes join and are drained; null for in some runs. Not in runs that follow a course.</summary>
+    /// <summary>
+    /// Whether nodes join and are drained; null for in some runs. Not in runs that follow a scenario.
+    /// </summary>
     public bool? Moves { get; init; }
 
     /// <summary>
-    /// Whether the nodes are in three regions. Such runs follow no course, and no node joins or is drained.
+    /// Whether the nodes are in three regions. Such runs follow no scenario, and no node joins or is drained.
     /// </summary>
     public bool Regions { get; init; }
 
-    /// <summary>Whether nodes get tiny memory; null for in some runs. Not in runs that follow a course.</summary>
+    /// <summary>Whether nodes get tiny memory; null for in some runs. Not in runs that follow a scenario.</summary>
     public bool? TinyMemory { get; init; }
 
     /// <summary>Whether bounds are tiny; null for in some runs.</summary>

@@ -177,8 +177,8 @@ public sealed class GrainDbClusterTests
         node.Services.GetRequiredService<IClusterView>().GetReadinessAsync(Token);
 
     /// <summary>
-    /// Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the meta
-    /// range answers late.
+    /// Waits for a reason, which is empty when the node is ready. Any node is not ready for a moment when the catalog
+    /// answers late.
     /// </summary>
     private static async Task<string> UntilReadinessAsync(ClusterNode node, Func<string, bool> isExpected)
     {

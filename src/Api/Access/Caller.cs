@@ -112,7 +112,7 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     /// Removes the keys outside the scopes from a conflict. A scan of a hash-partitioned keyspace conflicts with every
     /// key that it passed, whatever its prefix.
     /// </summary>
-    public Failure HideForeignKeys(Failure failure) =>
+    public Failure HideSplitLeftovers(Failure failure) =>
         failure.Keys.Count == 0
             ? failure
             : failure with

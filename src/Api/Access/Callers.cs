@@ -16,7 +16,7 @@ internal sealed class Callers : IDisposable
     /// How long a request waits for a stale copy to be refreshed. That has failed for long, so another node will answer
     /// sooner.
     /// </summary>
-    private static readonly TimeSpan StalePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StaleTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The sources are never disposed: they have no timers, and requests may still use their tokens.</summary>
     private readonly ConcurrentDictionary<string, (Caller Caller, CancellationTokenSource Ended)> _byId = new(
@@ -40,7 +40,7 @@ internal sealed class Callers : IDisposable
 
     /// <summary>Returns the caller who has this secret; null if it is wrong, expired or revoked.</summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">
-    /// This node does not know the key or its copy is stale, and the meta range does not answer.
+    /// This node does not know the key or its copy is stale, and the catalog does not answer.
     /// </exception>
     public async ValueTask<Caller?> FindAsync(
         ReadOnlyMemory<char> secret,
@@ -56,7 +56,7 @@ internal sealed class Callers : IDisposable
         if (key is null)
         {
             // Another node may just have created it. All requests share one refresh, so wrong keys cannot flood the
-            // meta range.
+            // catalog.
             await _keys.RefreshAsync(cancellationToken);
             key = _keys.Find(id);
         }
@@ -73,7 +73,7 @@ internal sealed class Callers : IDisposable
 
     private async Task RefreshStaleAsync(CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(StalePatience, _time);
+        using var late = new CancellationTokenSource(StaleTimeout, _time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         try
         {
@@ -81,7 +81,7 @@ internal sealed class Callers : IDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw BadInput.Of(ErrorCode.Unavailable, "The meta range does not answer.");
+            throw BadInput.Of(ErrorCode.Unavailable, "The catalog does not answer.");
         }
     }
 

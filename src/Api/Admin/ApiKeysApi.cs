@@ -10,7 +10,7 @@ namespace GrainDb.Api.Admin;
 
 internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
 {
-    /// <summary>Every node reads all keys again after each change of the meta range.</summary>
+    /// <summary>Every node reads all keys again after each change of the catalog.</summary>
     public const int MaxKeys = 4096;
 
     private const int MaxBodyBytes = 128 * 1024;

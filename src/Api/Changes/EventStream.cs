@@ -59,9 +59,9 @@ internal sealed class EventStream : IDisposable
 
     /// <summary>Sends the written events.</summary>
     /// <returns>
-    /// False if the reader did not read them within <paramref name="patience"/>. Then end the stream.
+    /// False if the reader did not read them within <paramref name="timeout"/>. Then end the stream.
     /// </returns>
-    public async Task<bool> TryFlushAsync(TimeSpan patience, CancellationToken cancellationToken)
+    public async Task<bool> TryFlushAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         // Never cancel the flush: that would close the connection, and the last comments could not be sent.
         var flushing = _body.FlushAsync(CancellationToken.None);
@@ -69,7 +69,7 @@ internal sealed class EventStream : IDisposable
             return !flushing.Result.IsCompleted;
         try
         {
-            return !(await flushing.AsTask().WaitAsync(patience, _time, cancellationToken)).IsCompleted;
+            return !(await flushing.AsTask().WaitAsync(timeout, _time, cancellationToken)).IsCompleted;
         }
         catch (TimeoutException)
         {

@@ -19,7 +19,7 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
     /// How long a reader can read nothing before the node ends its stream. Shorter than the time for which ranges keep
     /// versions for the feed.
     /// </summary>
-    private static readonly TimeSpan SlowReaderPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SlowReaderTimeout = TimeSpan.FromSeconds(20);
 
     private readonly LongRequests _requests = new(options.MaxConcurrentWatches, "change feeds", stop, time);
 
@@ -91,9 +91,9 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
                     progressAt = time.GetTimestamp();
                 }
 
-                if (await events.TryFlushAsync(SlowReaderPatience, ending))
+                if (await events.TryFlushAsync(SlowReaderTimeout, ending))
                     continue;
-                events.WriteEnd($"the client read nothing for {SlowReaderPatience.TotalSeconds} s", sent);
+                events.WriteEnd($"the client read nothing for {SlowReaderTimeout.TotalSeconds} s", sent);
                 break;
             }
         }

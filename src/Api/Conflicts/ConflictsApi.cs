@@ -160,7 +160,7 @@ internal sealed class ConflictsApi(
 
     /// <summary>
     /// Whether the keyspace was deleted since it returned the cursor. Checked after reading the page, so that the page
-    /// is of the same keyspace if this returns false. If the meta range is not available, this uses the node's copy, so
+    /// is of the same keyspace if this returns false. If the catalog is not available, this uses the node's copy, so
     /// that eventual keyspaces stay readable.
     /// </summary>
     private async ValueTask<bool> IsGoneAsync(

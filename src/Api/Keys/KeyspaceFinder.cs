@@ -7,7 +7,7 @@ namespace GrainDb.Api.Keys;
 /// <summary>Finds the keyspace of a request. Its family determines how to parse the rest of the request.</summary>
 internal static class KeyspaceFinder
 {
-    /// <exception cref="GrainDbException">The keyspace does not exist, or the meta range is not available.</exception>
+    /// <exception cref="GrainDbException">The keyspace does not exist, or the catalog is not available.</exception>
     public static async ValueTask<KeyspaceDescriptor> RequireAsync(
         this IKeyspaceDirectory directory,
         string name,

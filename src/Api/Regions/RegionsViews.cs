@@ -18,7 +18,7 @@ public sealed record RegionStatusView
     [Description("Whether any of its nodes is up.")]
     public required bool Reachable { get; init; }
 
-    [Description("Whether it has only witnesses, which vote for the meta range and hold nothing else.")]
+    [Description("Whether it has only witnesses, which vote for the catalog and hold nothing else.")]
     public required bool IsWitness { get; init; }
 
     [Description("Whether the node that answers is in it.")]

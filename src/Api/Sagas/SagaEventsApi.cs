@@ -22,7 +22,7 @@ internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeSt
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(4);
 
     /// <summary>How long a reader can read nothing before the node ends its stream.</summary>
-    private static readonly TimeSpan SlowReaderPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SlowReaderTimeout = TimeSpan.FromSeconds(20);
 
     private const int RowsAtOnce = 100;
 
@@ -139,7 +139,7 @@ internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeSt
             return !flushing.Result.IsCompleted;
         try
         {
-            return !(await flushing.AsTask().WaitAsync(SlowReaderPatience, time, ending)).IsCompleted;
+            return !(await flushing.AsTask().WaitAsync(SlowReaderTimeout, time, ending)).IsCompleted;
         }
         catch (TimeoutException)
         {

@@ -73,7 +73,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
             if (context.Response.HasStarted)
                 context.Abort();
             else
-                await ProblemMapper.WriteAsync(context, Caller.Of(context)?.HideForeignKeys(failure) ?? failure);
+                await ProblemMapper.WriteAsync(context, Caller.Of(context)?.HideSplitLeftovers(failure) ?? failure);
         }
 
         instruments.Record(name, failure, started);

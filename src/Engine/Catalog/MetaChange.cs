@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Engine.Catalog;
 
-/// <summary>One row of the meta range to put or to delete.</summary>
+/// <summary>One row of the catalog to put or to delete.</summary>
 /// <param name="Key">The row's key.</param>
 /// <param name="Row">Its encoded value; null deletes.</param>
 internal readonly record struct MetaChange(string Key, byte[]? Row)

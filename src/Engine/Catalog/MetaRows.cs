@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>
-/// The one row that every change of the meta range replaces by compare-and-set: it orders the changes and makes each of
+/// The one row that every change of the catalog replaces by compare-and-set: it orders the changes and makes each of
 /// them conditional on everything that was read before it.
 /// </summary>
 /// <param name="DatabaseId">
@@ -32,7 +32,7 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
     /// </summary>
     public string[]? Regions { get; init; }
 
-    /// <summary>The id that the first range behind the meta range gets.</summary>
+    /// <summary>The id that the first range behind the catalog gets.</summary>
     public const long FirstRangeId = 1;
 
     /// <summary>No keyspace was ever created: the default one is created now, and never again.</summary>
@@ -118,7 +118,7 @@ internal sealed record NodeRow(
     /// </summary>
     public int RecordFormat { get; init; }
 
-    /// <summary>Whether the node holds nothing but a replica of the meta range.</summary>
+    /// <summary>Whether the node holds nothing but a replica of the catalog.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsWitness { get; init; }
 
@@ -137,7 +137,7 @@ internal sealed record NodeRow(
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 }
 
-/// <summary>Keys and encoding of the meta range's rows.</summary>
+/// <summary>Keys and encoding of the catalog's rows.</summary>
 internal static class MetaRows
 {
     public const string ContentType = "application/json";
@@ -188,7 +188,7 @@ internal static class MetaRows
 
     public static T Decode<T>(ReadOnlyMemory<byte> row) =>
         (T?)JsonSerializer.Deserialize(row.Span, typeof(T), MetaRowsJson.Default)
-        ?? throw new InvalidDataException($"a {typeof(T).Name} of the meta range is null");
+        ?? throw new InvalidDataException($"a {typeof(T).Name} of the catalog is null");
 }
 
 /// <remarks>Metadata only: the generated fast path writes a null byte array as an empty string.</remarks>

@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Engine.Catalog;
 
-/// <summary>An immutable view of the meta range at one version.</summary>
+/// <summary>An immutable view of the catalog at one version.</summary>
 internal sealed class MetaSnapshot
 {
     private readonly FrozenDictionary<string, KeyspaceMap> _keyspaces;
@@ -120,7 +120,7 @@ internal sealed class MetaSnapshot
         public RevokedKeysRow RevokedKeys { get; set; } = new([]);
     }
 
-    /// <summary>Version of the catalog row: grows with every change of anything in the meta range.</summary>
+    /// <summary>Version of the catalog row: grows with every change of anything in the catalog.</summary>
     public Timestamp Version { get; }
 
     public CatalogRow Catalog { get; }
@@ -225,8 +225,8 @@ internal sealed class MetaSnapshot
     /// <summary>
     /// The range that answers for the transactions of a range: itself, or its last successor. Null if that is deleted.
     /// </summary>
-    public RangeDescriptor? FindHeir(RangeId range) =>
-        FindSuccession(range) is { } succession ? FindHeir(succession.Successor) : FindRange(range);
+    public RangeDescriptor? FindSuccessor(RangeId range) =>
+        FindSuccession(range) is { } succession ? FindSuccessor(succession.Successor) : FindRange(range);
 
     private FailoverRow[] FailoversOf(KeyspaceDescriptor keyspace) =>
         keyspace.FailedOverAt.IsZero
@@ -294,7 +294,7 @@ internal sealed class MetaSnapshot
 
     /// <summary>
     /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no
-    /// harm. With linked regions it is in that of the meta range's first live replica, so two regions that miss only
+    /// harm. With linked regions it is in that of the catalog's first live replica, so two regions that miss only
     /// each other do not both take the part.
     /// </summary>
     public string? FirstLive(Func<string, bool> isUp, bool hasLinkedRegions)
@@ -398,6 +398,6 @@ internal sealed class MetaSnapshot
 
         return catalog is { } found
             ? new MetaSnapshot(found.Version, found.Row, known)
-            : throw new InvalidDataException("the meta range has no catalog row");
+            : throw new InvalidDataException("the catalog has no catalog row");
     }
 }

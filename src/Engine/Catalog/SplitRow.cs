@@ -101,7 +101,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     }
 
     /// <summary>
-    /// What changes in the meta range once the split is in the log. If the old range is moving, so is the new one.
+    /// What changes in the catalog once the split is in the log. If the old range is moving, so is the new one.
     /// </summary>
     public IEnumerable<MetaChange> Divide(MetaSnapshot snapshot, RangeDescriptor range, DateTimeOffset now)
     {

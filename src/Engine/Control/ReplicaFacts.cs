@@ -52,9 +52,9 @@ internal sealed record ReplicaFacts
             },
             Voters = configuration.Voters,
             LeaderNode = replica.LeaderNode,
-            Transferee = replica is { ExpectsLeader: false, Heir: { Length: > 0 } named } ? named : null,
+            Transferee = replica is { ExpectsLeader: false, Transferee: { Length: > 0 } named } ? named : null,
             LeaseOverFor = replica.LeaseOverFor,
-            IsFull = leader is null ? replica.IsPaused : leader.WhyFull is not null,
+            IsFull = leader is null ? replica.IsPaused : leader.FullReason is not null,
             CaughtUp = caughtUp,
             WithFullMemory = Array.FindAll(caughtUp, member => leader!.IsMemoryFull(member.Id)),
         };

@@ -30,7 +30,7 @@ internal static class EventualFaults
         // While a partition moves the levels are met among the members before only.
         SingleSet = new(),
         // A write at level local counts the replicas of other regions too.
-        CountFarReplicas = new(),
+        CountRemoteReplicas = new(),
         // Level each is met by a majority of all replicas.
         EachAsQuorum = new(),
         // A read does not wait until what it returns is at its level.

@@ -112,8 +112,8 @@ public sealed class ReplicatedValue : IAsyncDisposable
             contender.Tick();
             if (contender.ShouldGiveUp)
                 _ = contender.DisposeAsync().AsTask();
-            else if (contender.WhyFull is not null && contender.FindCaughtUp() is { } heir)
-                _ = contender.HandOverAsync(heir.Node).AsTask();
+            else if (contender.FullReason is not null && contender.FindCaughtUp() is { } transferee)
+                _ = contender.HandOverAsync(transferee.Node).AsTask();
         }
         else if (IsTimeToCampaign(isLeaderKnown))
         {
@@ -187,7 +187,7 @@ public sealed class ReplicatedValue : IAsyncDisposable
     private bool IsTimeToCampaign(bool isLeaderKnown)
     {
         var place = _acceptor.Configuration.Members.ToList().IndexOf(Replica);
-        if (place >= 0 && !_acceptor.ExpectsLeader && _acceptor.Heir == Replica.Node && !isLeaderKnown)
+        if (place >= 0 && !_acceptor.ExpectsLeader && _acceptor.Transferee == Replica.Node && !isLeaderKnown)
             return BrokenReason is null;
         if (
             place < 0

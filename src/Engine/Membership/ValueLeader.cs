@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Membership;
 public sealed class ValueLeader
 {
     private static readonly byte[] Key = [(byte)'v'];
-    private static readonly TimeSpan ChangePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly RangeLeader _leader;
 
@@ -51,7 +51,7 @@ public sealed class ValueLeader
 
     /// <summary>Changes the voters. Null once that is committed.</summary>
     public Task<Failure?> ChangeVotersAsync(ReplicaDescriptor[] voters) =>
-        _leader.ChangeMembershipAsync(voters, ChangePatience);
+        _leader.ChangeMembershipAsync(voters, ChangeTimeout);
 
     internal async Task ForgetOldValuesAsync()
     {

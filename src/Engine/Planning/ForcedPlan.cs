@@ -10,11 +10,11 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Planning;
 
 /// <summary>
-/// Decides from one view of the meta range which ranges a forced failover replaces, and which rows do that. Pure.
+/// Decides from one view of the catalog which ranges a forced failover replaces, and which rows do that. Pure.
 /// </summary>
 internal sealed class ForcedPlan
 {
-    /// <summary>Each range changes four rows, and one write of the meta range has at most 10 000.</summary>
+    /// <summary>Each range changes four rows, and one write of the catalog has at most 10 000.</summary>
     private const int MaxRanges = 2000;
 
     /// <summary>Keyspaces that a warning names.</summary>
@@ -177,7 +177,7 @@ internal sealed class ForcedPlan
             yield return "Sagas that were under way wait for an operator.";
     }
 
-    /// <summary>Returns the one write of the meta range that replaces the ranges.</summary>
+    /// <summary>Returns the one write of the catalog that replaces the ranges.</summary>
     /// <param name="operation">The new operation.</param>
     /// <param name="sources">One reader for each range that gets a successor.</param>
     /// <param name="upTo">The timestamp of the cut.</param>
@@ -288,7 +288,7 @@ internal sealed class ForcedPlan
             return Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
         if (IsStranded(_snapshot.FindRange(RangeId.Meta)!))
             return Invalid(
-                $"region {region} cannot be failed over by force: the meta range has no majority without it. "
+                $"region {region} cannot be failed over by force: the catalog has no majority without it. "
                     + $"That needs a third region or a witness, added while {region} answers"
             );
         return _snapshot.AllNodesKnow(NodeRow.FormatOf020)

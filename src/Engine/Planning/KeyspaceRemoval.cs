@@ -2,7 +2,7 @@ using GrainDb.Engine.Catalog;
 
 namespace GrainDb.Engine.Planning;
 
-/// <summary>The next write of the meta range that removes rows of a closed keyspace. Pure.</summary>
+/// <summary>The next write of the catalog that removes rows of a closed keyspace. Pure.</summary>
 /// <param name="Rows">The rows to delete.</param>
 /// <param name="IsLast">Whether the keyspace is gone afterwards.</param>
 internal readonly record struct KeyspaceRemoval(IReadOnlyList<MetaChange> Rows, bool IsLast)

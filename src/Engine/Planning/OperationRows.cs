@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Engine.Planning;
 
-/// <summary>How operations are written into the meta range, and read from it. Pure.</summary>
+/// <summary>How operations are written into the catalog, and read from it. Pure.</summary>
 internal static class OperationRows
 {
     /// <summary>Moves that an ended operation still shows.</summary>

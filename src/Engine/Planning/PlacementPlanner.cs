@@ -31,7 +31,7 @@ internal sealed record PlannedRange(RangeDescriptor Range, string[] Target, Rang
 /// <summary>What should become of the ranges.</summary>
 /// <param name="Ranges">Those that should change.</param>
 /// <param name="Raised">
-/// Keyspaces that change with the nodes: they get more replicas, or the meta range gets other regions.
+/// Keyspaces that change with the nodes: they get more replicas, or the catalog gets other regions.
 /// </param>
 internal sealed record PlacementPlan(IReadOnlyList<PlannedRange> Ranges, IReadOnlyList<KeyspaceDescriptor> Raised)
 {
@@ -192,7 +192,7 @@ internal static class PlacementPlanner
             if (keyspace != row.Keyspace)
                 raised.Add(keyspace);
 
-            // The few replicas of the meta range are the way to everything else: they move only when they must.
+            // The few replicas of the catalog are the way to everything else: they move only when they must.
             var spreading = isMeta ? Spreading.None : spreadingOf(keyspace.Name);
             ranges.AddRange(
                 Place(snapshot, rings, keyspace, map, spreading)

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Engine.Planning;
 
 /// <summary>
-/// The nodes of each region that take ranges. Witnesses take only the meta range, and only in a region that has no
+/// The nodes of each region that take ranges. Witnesses take only the catalog, and only in a region that has no
 /// other nodes. Not thread-safe.
 /// </summary>
 internal sealed class RegionRings

@@ -132,7 +132,7 @@ internal static class RegionRules
             );
 
     /// <summary>
-    /// The region of a new keyspace that names none. The database's own keyspaces are at home with the meta range,
+    /// The region of a new keyspace that names none. The database's own keyspaces are at home with the catalog,
     /// whichever node creates them.
     /// </summary>
     /// <remarks>While that region is lost, they go to the first one that is not.</remarks>

@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Planning;
 internal static class SystemRegions
 {
     /// <summary>
-    /// The meta range survives any region if there are three, witnesses included. Otherwise all its voters are at home.
+    /// The catalog survives any region if there are three, witnesses included. Otherwise all its voters are at home.
     /// </summary>
     /// <returns>The same instance if nothing changes.</returns>
     public static KeyspaceDescriptor OfMeta(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)

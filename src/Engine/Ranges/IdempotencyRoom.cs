@@ -61,7 +61,7 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
             var dropsSpare = IsShortOfMemory && state.Idempotency.HasSpare(overdue);
             if (
                 !(dropsSpare || state.Idempotency.IsDue(overdue) || state.EarlierResults.IsDue(overdue))
-                || leadership.WhyFull is not null
+                || leadership.FullReason is not null
             )
                 return;
             var payload = proposals.NewPayload();

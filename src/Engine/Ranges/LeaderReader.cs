@@ -62,7 +62,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var patience = leadership.Patience();
+        var timeout = leadership.Patience();
         while (true)
         {
             Task ready;
@@ -77,7 +77,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (
                     ready.IsCompleted
                     && FindWriter(request, at) is { } writer
-                    && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay
+                    && unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay
                 )
                     return ReadResult.Failed(inTheWay);
                 if (ready.IsCompleted)
@@ -100,7 +100,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         ArgumentNullException.ThrowIfNull(request);
         var page = new ScanPage(request, _descriptor, leadership.Options.Partitioning);
-        var patience = leadership.Patience();
+        var timeout = leadership.Patience();
         var (at, arrived, uncertain) = (request.AsOf, Timestamp.Zero, Timestamp.Zero);
         for (var slices = 1; ; slices++)
         {
@@ -121,7 +121,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                         is { } writer
                 )
                 {
-                    if (unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
+                    if (unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay)
                         return ScanResult.Failed(inTheWay);
                 }
                 else if (ready.IsCompleted && at.IsZero && FindIntent(page.Start, page.End, chosen) is not null)
@@ -172,7 +172,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             ? request.Limit
             : KeyLimits.MaxHistoryVersions;
         var upTo = request.Before.IsZero ? Timestamp.Max : request.Before.Previous;
-        var patience = leadership.Patience();
+        var timeout = leadership.Patience();
         var versions = new List<MvccVersion>();
         Timestamp threshold;
         while (true)
@@ -192,7 +192,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     break;
                 }
 
-                if (unfinished.WhyNotWaitFor(writer, patience, out resolved) is { } inTheWay)
+                if (unfinished.WhyNotWaitFor(writer, timeout, out resolved) is { } inTheWay)
                     return HistoryResult.Failed(inTheWay);
             }
 
@@ -223,7 +223,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<ExportPage> ExportAsync(RangeExport request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var patience = leadership.Patience();
+        var timeout = leadership.Patience();
         var rows = new List<MvccRow>();
         ExportPage? page = null;
         while (page is null)
@@ -242,7 +242,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 var isCommitted = ready.IsCompleted;
                 if (isCommitted && FindIntent(request.Key, _descriptor.End, request.UpTo) is { } writer)
                 {
-                    if (unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay)
+                    if (unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay)
                         return ExportPage.Failed(inTheWay);
                 }
                 else if (isCommitted)
@@ -272,7 +272,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<Failure?> RefreshAsync(RangeRefresh request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var patience = leadership.Patience();
+        var timeout = leadership.Patience();
         while (true)
         {
             Task ready;
@@ -286,7 +286,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (
                     ready.IsCompleted
                     && FindIntent(request) is { } writer
-                    && unfinished.WhyNotWaitFor(writer, patience, out ready) is { } inTheWay
+                    && unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay
                 )
                     return inTheWay;
                 isReady = ready.IsCompleted; // read it only once: it may become true without any check of the request

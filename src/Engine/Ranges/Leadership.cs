@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Ranges;
 internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions options)
 {
     /// <summary>How long a request waits for the intents and locks of other transactions.</summary>
-    private static readonly TimeSpan IntentPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan IntentTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan DiskFullRetry = TimeSpan.FromSeconds(5);
 
@@ -94,7 +94,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public long ServesSince { get; private set; }
 
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
-    public string? WhyFull =>
+    public string? FullReason =>
         Replica.GetFigures() is { Status: WalStatus.DiskFull } figures
             ? figures.StatusDetail ?? "the disk is full"
             : null;
@@ -172,9 +172,9 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
     /// <summary>Returns until when a new request may wait for undecided transactions, by the monotonic clock.</summary>
     public long Patience() =>
-        options.Time.GetTimestamp() + (long)(IntentPatience.TotalSeconds * options.Time.TimestampFrequency);
+        options.Time.GetTimestamp() + (long)(IntentTimeout.TotalSeconds * options.Time.TimestampFrequency);
 
-    public bool IsOver(long patience) => options.Time.GetTimestamp() >= patience;
+    public bool IsOver(long timeout) => options.Time.GetTimestamp() >= timeout;
 
     /// <summary>
     /// Repeats an attempt until it has an answer. Proposals need a recent confirmation of the epoch by a quorum.
@@ -185,7 +185,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt)
         where T : IFailable<T>?
     {
-        var patience = Patience();
+        var timeout = Patience();
         while (true)
         {
             if (Log is not { } log || (!log.HasLease && !await log.ConfirmAsync()))
@@ -195,7 +195,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             {
                 try
                 {
-                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(patience);
+                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(timeout);
                 }
                 catch (OutOfMemoryException)
                 {

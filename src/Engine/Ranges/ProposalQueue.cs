@@ -144,7 +144,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     public Failure WhyRefused() =>
         leadership.Refusal
         ?? (
-            leadership.WhyFull is { } full
+            leadership.FullReason is { } full
                 ? leadership.FullDisk(full)
                 : RangeFailures.TryAgain(ErrorCode.Overloaded, $"the write queue of range {leadership.Range} is full")
         );

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Ranges;
 public sealed partial class RangeLeader
 {
     private volatile Campaign? _campaign;
-    private volatile string _heir = "";
+    private volatile string _transferee = "";
 
     /// <summary>
     /// The node that should lead instead if <see cref="StartAsync"/> failed: the present leader, or a node whose log is
@@ -133,16 +133,16 @@ public sealed partial class RangeLeader
     /// among the new voters, it stops afterwards.
     /// </summary>
     /// <param name="voters">The new voters.</param>
-    /// <param name="patience">
+    /// <param name="timeout">
     /// How long new voters may pause while they catch up, and how long each step may take to commit.
     /// </param>
     /// <returns>Null once the change is committed. If the outcome is unknown, it may still happen.</returns>
-    public Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan patience) =>
-        ChangeMembershipAsync(voters, patience, CancellationToken.None);
+    public Task<Failure?> ChangeMembershipAsync(ReplicaDescriptor[] voters, TimeSpan timeout) =>
+        ChangeMembershipAsync(voters, timeout, CancellationToken.None);
 
     /// <inheritdoc cref="ChangeMembershipAsync(ReplicaDescriptor[], TimeSpan)"/>
     /// <param name="voters">The new voters.</param>
-    /// <param name="patience">
+    /// <param name="timeout">
     /// How long new voters may pause while they catch up, and how long each step may take to commit.
     /// </param>
     /// <param name="catchingUp">
@@ -150,7 +150,7 @@ public sealed partial class RangeLeader
     /// </param>
     public async Task<Failure?> ChangeMembershipAsync(
         ReplicaDescriptor[] voters,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken catchingUp
     )
     {
@@ -162,7 +162,7 @@ public sealed partial class RangeLeader
                 return unfinished;
         }
 
-        var failure = await log.ChangeMembershipAsync(voters, patience, Propose, catchingUp);
+        var failure = await log.ChangeMembershipAsync(voters, timeout, Propose, catchingUp);
         if (failure is null && !log.Configuration.Contains(_acceptor.Id))
             await DisposeAsync();
         return failure;
@@ -191,10 +191,10 @@ public sealed partial class RangeLeader
     /// <summary>
     /// Stops like <see cref="DisposeAsync"/>, and tells the replicas which node will be asked to lead next.
     /// </summary>
-    /// <param name="heir">The node of a voter; empty for none.</param>
-    public ValueTask HandOverAsync(string heir)
+    /// <param name="transferee">The node of a voter; empty for none.</param>
+    public ValueTask HandOverAsync(string transferee)
     {
-        _heir = heir;
+        _transferee = transferee;
         return DisposeAsync();
     }
 
@@ -355,7 +355,7 @@ public sealed partial class RangeLeader
         // This node's replica last, because its disk may hang.
         foreach (var member in log.Configuration.Members.Union(Readers).OrderBy(member => member.Id == _acceptor.Id))
         {
-            var notice = new ReleaseNotice(member.Id, log.Epoch, lowWater) { Heir = _heir };
+            var notice = new ReleaseNotice(member.Id, log.Epoch, lowWater) { Heir = _transferee };
             if (member.Id == _acceptor.Id)
                 _acceptor.TryRelease(notice);
             else

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Ranges;
 public sealed partial class RangeLeader
 {
     /// <summary>How long new transactions wait for those that are prepared.</summary>
-    private static readonly TimeSpan SplitPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SplitTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan SplitRound = TimeSpan.FromMilliseconds(5);
 
@@ -62,7 +62,7 @@ public sealed partial class RangeLeader
                     break;
                 }
 
-                if (_options.Time.GetElapsedTime(started) > SplitPatience)
+                if (_options.Time.GetElapsedTime(started) > SplitTimeout)
                     return RangeFailures.TryAgain(
                         ErrorCode.Unavailable,
                         $"transactions in range {Range} were not decided in time"

@@ -35,7 +35,7 @@ public sealed partial class RangeLeader
     /// </summary>
     private async ValueTask<WriteResult> WriteSlowlyAsync(RangeWrite request)
     {
-        var result = await _leadership.RunAsync(patience => Attempt(request, patience));
+        var result = await _leadership.RunAsync(timeout => Attempt(request, timeout));
         if (request.Level == WriteLevel.Quorum || result.Failure is not null)
             return result;
         var log = _leadership.Log!;
@@ -50,8 +50,8 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>Requires the gate.</summary>
-    private Attempted<WriteResult> Attempt(RangeWrite request, long patience) =>
+    private Attempted<WriteResult> Attempt(RangeWrite request, long timeout) =>
         _checks.Check(request) is { } refused
             ? WriteResult.Failed(refused)
-            : _transactions.FindObstacle(request, patience) ?? new(_writes.Evaluate(request), null);
+            : _transactions.FindObstacle(request, timeout) ?? new(_writes.Evaluate(request), null);
 }

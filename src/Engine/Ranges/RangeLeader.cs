@@ -148,7 +148,7 @@ public sealed partial class RangeLeader
     }
 
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
-    public string? WhyFull => _leadership.WhyFull;
+    public string? FullReason => _leadership.FullReason;
 
     /// <summary>
     /// Returns the oldest transactions that have been prepared for more than a second; null if there are none.

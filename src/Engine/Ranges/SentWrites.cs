@@ -23,7 +23,7 @@ internal sealed class SentWrites(ReplicaAcceptor acceptor, Epoch epoch)
     /// An election takes about a second. After this the answer is unknown, and the sender repeats the write if it has
     /// an id.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OutcomeTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -36,7 +36,7 @@ internal sealed class SentWrites(ReplicaAcceptor acceptor, Epoch epoch)
         var settled = 0;
         try
         {
-            var budget = new TimeBudget(time, Patience);
+            var budget = new TimeBudget(time, OutcomeTimeout);
             while (settled < writes.Count && !acceptor.IsDisposed && await budget.TryPauseAsync(Pause))
             {
                 var last = acceptor.Applier.CommitLsn;

@@ -22,7 +22,7 @@ namespace GrainDb.Engine.Ranges;
 public sealed class TransactionDecisions
 {
     /// <summary>How long the deletion of a keyspace waits for the last commits to be confirmed.</summary>
-    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How often it checks them.</summary>
     private static readonly TimeSpan ClosePause = TimeSpan.FromMilliseconds(100);
@@ -104,7 +104,7 @@ public sealed class TransactionDecisions
         _unfinished.FinishAll();
         while (Unsettled is > 0 and var left)
         {
-            if (time.GetElapsedTime(started) > ClosePatience)
+            if (time.GetElapsedTime(started) > CloseTimeout)
             {
                 return RangeFailures.TryAgain(
                     ErrorCode.Unavailable,

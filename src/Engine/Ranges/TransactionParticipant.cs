@@ -62,7 +62,7 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(patience => Prepare(request, rule, patience));
+        return leadership.RunAsync(timeout => Prepare(request, rule, timeout));
     }
 
     /// <summary>See <see cref="IKeyRange.CommitAsync"/>.</summary>
@@ -77,7 +77,7 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(patience => Commit(request, rule, patience));
+        return leadership.RunAsync(timeout => Commit(request, rule, timeout));
     }
 
     /// <summary>
@@ -105,16 +105,16 @@ internal sealed class TransactionParticipant(
                 return attempted.Answer;
         }
 
-        return leadership.RunAsync(patience => Transact(request, patience));
+        return leadership.RunAsync(timeout => Transact(request, timeout));
     }
 
     /// <summary>
     /// Returns the stored answer of a repeated write, or an intent or lock for which a plain write must wait. Null if
     /// the write can be evaluated.
     /// </summary>
-    public Attempted<WriteResult>? FindObstacle(RangeWrite request, long patience)
+    public Attempted<WriteResult>? FindObstacle(RangeWrite request, long timeout)
     {
-        if (FindStamp(request.Idempotency, TransactionId.None, patience) is { } stamp)
+        if (FindStamp(request.Idempotency, TransactionId.None, timeout) is { } stamp)
         {
             var repeated = new WriteResult { IsRepeated = true, ServedBy = leadership.ServedBy };
             return stamp.To(record =>
@@ -130,7 +130,7 @@ internal sealed class TransactionParticipant(
         }
 
         if (HasPrepared && _conflicts.FindHolder(request.Writes.Select(write => write.Key), [], []) is { } holder)
-            return unfinished.WaitFor<WriteResult>(holder, patience);
+            return unfinished.WaitFor<WriteResult>(holder, timeout);
         return null;
     }
 
@@ -168,7 +168,7 @@ internal sealed class TransactionParticipant(
         : work.ReadKeys is [var read, ..] ? read
         : default;
 
-    private Attempted<PrepareResult> Prepare(RangePrepare request, WaitDie rule, long patience)
+    private Attempted<PrepareResult> Prepare(RangePrepare request, WaitDie rule, long timeout)
     {
         var work = request.Work;
         if (_ahead.FindPrepare(work.Transaction) is { } pending)
@@ -196,10 +196,10 @@ internal sealed class TransactionParticipant(
                     $"range {leadership.Range} has too many prepared transactions"
                 )
             );
-        if (FindStamp(work.Idempotency, work.Transaction, patience) is { } stamp)
+        if (FindStamp(work.Idempotency, work.Transaction, timeout) is { } stamp)
             return stamp.To(record => new PrepareResult { Repeated = record });
         if (_conflicts.FindHolder(work) is not null)
-            return rule.Meet<PrepareResult>(patience);
+            return rule.Meet<PrepareResult>(timeout);
         if ((WhyNotAbove(work) ?? _conflicts.FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
@@ -246,7 +246,7 @@ internal sealed class TransactionParticipant(
     /// Commits. If the transaction is prepared in other ranges, it follows the wait-die rule; otherwise it can wait for
     /// any transaction.
     /// </summary>
-    private Attempted<RangeCommitResult> Commit(RangeCommit request, WaitDie rule, long patience)
+    private Attempted<RangeCommitResult> Commit(RangeCommit request, WaitDie rule, long timeout)
     {
         var work = request.Work;
         var holdsElsewhere = request.Others.Length > 0;
@@ -265,7 +265,7 @@ internal sealed class TransactionParticipant(
             && _conflicts.FindOwn(work) is { } stamped
         )
             return new RangeCommitResult { CommitTimestamp = stamped };
-        if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, patience) is { } stamp)
+        if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
             return Committed(TooLate(work, over));
@@ -276,8 +276,8 @@ internal sealed class TransactionParticipant(
         if (_conflicts.FindHolder(work) is { } holder)
         {
             return holdsElsewhere && !TransactionFaults.AnchorWaits
-                ? rule.Meet<RangeCommitResult>(patience)
-                : unfinished.WaitFor<RangeCommitResult>(holder, patience);
+                ? rule.Meet<RangeCommitResult>(timeout)
+                : unfinished.WaitFor<RangeCommitResult>(holder, timeout);
         }
 
         if ((WhyNotAbove(work) ?? (holdsElsewhere ? WhyNotDecide(request) : null)) is { } below)
@@ -325,10 +325,10 @@ internal sealed class TransactionParticipant(
             );
     }
 
-    private Attempted<TransactResult> Transact(RangeTransact request, long patience)
+    private Attempted<TransactResult> Transact(RangeTransact request, long timeout)
     {
         var transaction = request.Request;
-        if (transaction.Writes.Count > 0 && FindRepeated(request, patience) is { } repeated)
+        if (transaction.Writes.Count > 0 && FindRepeated(request, timeout) is { } repeated)
             return repeated;
         if (decisions.IsClosed)
             return TransactResult.Failed(KeyspaceIsBeingDeleted);
@@ -346,7 +346,7 @@ internal sealed class TransactionParticipant(
                 is { } holder
         )
         {
-            return unfinished.WaitFor<TransactResult>(holder, patience);
+            return unfinished.WaitFor<TransactResult>(holder, timeout);
         }
 
         // A range that forgets commits goes by their timestamps, so none may lie before its transaction began.
@@ -407,9 +407,9 @@ internal sealed class TransactionParticipant(
     /// <summary>
     /// Returns the answer if the same transaction, or another one for the same request, has already committed.
     /// </summary>
-    private Attempted<TransactResult>? FindRepeated(RangeTransact request, long patience)
+    private Attempted<TransactResult>? FindRepeated(RangeTransact request, long timeout)
     {
-        if (FindStamp(request.Request.Idempotency, TransactionId.None, patience) is { } stamp)
+        if (FindStamp(request.Request.Idempotency, TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => RepeatedAnswers.OfTransaction(record, request.Transaction));
         if (decisions.TryFindDecided(request.Transaction, out var decided))
         {
@@ -534,14 +534,14 @@ internal sealed class TransactionParticipant(
     /// The transaction that asks. If it is prepared elsewhere, it waits only for younger ones; none if it can wait for
     /// any transaction.
     /// </param>
-    /// <param name="patience">The end of the waiting.</param>
-    private Stamped? FindStamp(IdempotencyStamp? stamp, TransactionId own, long patience) =>
+    /// <param name="timeout">The end of the waiting.</param>
+    private Stamped? FindStamp(IdempotencyStamp? stamp, TransactionId own, long timeout) =>
         stamp is null
             ? null
-            : FindStamp(stamp, stamp.Key, own, patience)
-                ?? (stamp.OtherKey is { } other ? FindStamp(stamp, other, own, patience) : null);
+            : FindStamp(stamp, stamp.Key, own, timeout)
+                ?? (stamp.OtherKey is { } other ? FindStamp(stamp, other, own, timeout) : null);
 
-    private Stamped? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long patience)
+    private Stamped? FindStamp(IdempotencyStamp stamp, string key, TransactionId own, long timeout)
     {
         if (State.FindResult(key) is { } stored)
             return stored.RequestHash == stamp.RequestHash ? new(stored.Record, null, null, null) : OtherRequest();
@@ -561,7 +561,7 @@ internal sealed class TransactionParticipant(
             return null;
         if (!IsSame(holder.Idempotency!))
             return OtherRequest();
-        if ((!own.IsNone && holder.Id < own) || leadership.IsOver(patience))
+        if ((!own.IsNone && holder.Id < own) || leadership.IsOver(timeout))
             return Refused(
                 unfinished.WhyCutOff(holder)
                     ?? RangeFailures.TryAgain(
@@ -569,7 +569,7 @@ internal sealed class TransactionParticipant(
                         "the same request is still being processed"
                     )
             );
-        return unfinished.WhyNotWaitFor(holder, patience, out var resolved) is { } inTheWay
+        return unfinished.WhyNotWaitFor(holder, timeout, out var resolved) is { } inTheWay
             ? Refused(inTheWay)
             : new(null, null, null, resolved);
 

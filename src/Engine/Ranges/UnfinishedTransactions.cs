@@ -37,7 +37,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     private static readonly TimeSpan SettleInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>If a commit is unsettled for longer, its coordinator is considered lost.</summary>
-    private static readonly TimeSpan SettlePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The most commits that are passed to recovery at once. The rest follows with the next check.</summary>
     private const int MaxFinishedAtOnce = 4096;
@@ -62,12 +62,12 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// Returns a task that completes with the decision on a prepared transaction, or the reason why the request cannot
     /// wait. Requires the gate.
     /// </summary>
-    public Failure? WhyNotWaitFor(PreparedTransaction transaction, long patience, out Task resolved)
+    public Failure? WhyNotWaitFor(PreparedTransaction transaction, long timeout, out Task resolved)
     {
         resolved = Task.CompletedTask;
         if (WhyCutOff(transaction) is { } cutOff)
             return cutOff;
-        if (leadership.IsOver(patience))
+        if (leadership.IsOver(timeout))
             return RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
                 $"transaction {transaction.Id} holds this key and is still undecided; try again. "
@@ -78,7 +78,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
                 ErrorCode.Overloaded,
                 $"too many requests wait for transactions in range {leadership.Range}"
             );
-        resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), patience);
+        resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), timeout);
         return null;
     }
 
@@ -118,9 +118,9 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     }
 
     /// <summary>Returns an attempt that waits for the decision on a prepared transaction. Requires the gate.</summary>
-    public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long patience)
+    public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long timeout)
         where T : IFailable<T> =>
-        WhyNotWaitFor(transaction, patience, out var resolved) is { } refusal
+        WhyNotWaitFor(transaction, timeout, out var resolved) is { } refusal
             ? T.Failed(refusal)
             : Attempted<T>.After(resolved);
 
@@ -192,7 +192,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
             _lookedAtUnsettled = now;
         }
 
-        Finish(_replica.Clock.Now().Add(-SettlePatience));
+        Finish(_replica.Clock.Now().Add(-SettleTimeout));
     }
 
     private void TickPrepared()

@@ -27,7 +27,7 @@ internal sealed class WaitDie(
     private TransactionId _undecided;
 
     /// <summary>Returns the refusal, or the event that the next attempt must wait for. Requires the gate.</summary>
-    public Attempted<T> Meet<T>(long patience)
+    public Attempted<T> Meet<T>(long timeout)
         where T : IFailable<T>
     {
         var obstacles = conflicts.Obstacles(work).ToList();
@@ -37,7 +37,7 @@ internal sealed class WaitDie(
         if (holders.Select(unfinished.WhyCutOff).FirstOrDefault(failure => failure is not null) is { } cutOff)
             return T.Failed(cutOff);
         var older = holders.FindAll(holder => holder.Id < work.Transaction && ahead.FindResolve(holder.Id) is null);
-        var younger = leadership.IsOver(patience) ? holders.Find(holder => work.Transaction < holder.Id) : null;
+        var younger = leadership.IsOver(timeout) ? holders.Find(holder => work.Transaction < holder.Id) : null;
         if ((older.Find(IsConcurrent) ?? younger) is { } concurrent)
         {
             return T.Failed(
@@ -50,8 +50,8 @@ internal sealed class WaitDie(
         }
 
         if (older is not [var doubtful, ..])
-            return unfinished.WaitFor<T>(holders[0], patience);
-        if (unfinished.WhyNotWaitFor(doubtful, patience, out var resolved) is { } refusal)
+            return unfinished.WaitFor<T>(holders[0], timeout);
+        if (unfinished.WhyNotWaitFor(doubtful, timeout, out var resolved) is { } refusal)
             return T.Failed(refusal);
         return Attempted<T>.After(() => AskAnchorAsync(doubtful, resolved));
     }

@@ -33,17 +33,17 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>
-    /// The same, but gives up when the replica stays busy for longer than <paramref name="patience"/>.
+    /// The same, but gives up when the replica stays busy for longer than <paramref name="timeout"/>.
     /// </summary>
     /// <returns>Null when it gave up; nothing happened.</returns>
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     /// <exception cref="InvalidDataException">
     /// The leader's records contradict what is committed here. The range must stop.
     /// </exception>
-    public AppendAnswer? TryAppend(AppendRequest request, TimeSpan patience)
+    public AppendAnswer? TryAppend(AppendRequest request, TimeSpan timeout)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (!TryEnter(patience))
+        if (!TryEnter(timeout))
             return null;
         IContender? deposed;
         AppendAnswer answer;
@@ -60,14 +60,14 @@ public sealed partial class ReplicaAcceptor
         return answer;
     }
 
-    private bool TryEnter(TimeSpan patience)
+    private bool TryEnter(TimeSpan timeout)
     {
-        if (patience <= TimeSpan.Zero)
+        if (timeout <= TimeSpan.Zero)
             return _turn.TryEnter();
         Interlocked.Increment(ref _impatient);
         try
         {
-            return _turn.TryEnter(patience);
+            return _turn.TryEnter(timeout);
         }
         finally
         {
@@ -81,7 +81,7 @@ public sealed partial class ReplicaAcceptor
         if (Follow(request.Replica, request.Epoch, request.Leader, request.Clock, out deposed) is { } refusal)
             return Answer(refusal);
         _leases.Grant(request.Leader, request.LeaseTimestamp, _options.LeaseDuration);
-        (ExpectsLeader, Heir) = (true, "");
+        (ExpectsLeader, Transferee) = (true, "");
         return AppendInTurn(request);
     }
 
@@ -184,8 +184,8 @@ public sealed partial class ReplicaAcceptor
         if (epoch < Replica.Promise.PromisedEpoch && !ReplicationFaults.SkipEpochCheck)
             return AppendOutcome.Refused;
 
-        // The release overtook this message. Following it would end the heir's campaign, and grant a lease that nobody
-        // gives back.
+        // The release overtook this message. Following it would end the transferee's campaign, and grant a lease that
+        // nobody gives back.
         if (epoch == _leases.ReleasedEpoch)
             return AppendOutcome.Refused;
         if (!Replica.Clock.TryReceive(clock))
@@ -229,7 +229,7 @@ public sealed partial class ReplicaAcceptor
 
         var bound = ReplicationFaults.CommitUnverified ? log.LastLsn : verified;
         Applier.Commit(request.CommitLsn < bound ? request.CommitLsn : bound, verified, request.Closed);
-        var full = WhyFull();
+        var full = FullReason();
         if (IsRecovering && !TryRejoin(request, verified) && !ReplicationFaults.RecoveringVotes)
             return Answer(AppendOutcome.Recovering) with
             {
@@ -247,7 +247,7 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>Null when there is room again: every heartbeat checks a full disk.</summary>
-    private string? WhyFull()
+    private string? FullReason()
     {
         if (Replica.Log.Status != WalStatus.DiskFull)
             return null;

@@ -19,7 +19,7 @@ public sealed partial class ReplicaAcceptor
     public bool IsUnfilled => Replica.Promise.ReplicaState == ReplicaFiles.UnfilledState;
 
     /// <summary>Whether a snapshot from the leader would only repeat what this node has. In the turn.</summary>
-    private bool IsBeingFilled => _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillPatience);
+    private bool IsBeingFilled => _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillTimeout);
 
     /// <summary>
     /// Fills the replica, which then votes. Durable when it returns; a crash before that leaves it empty. Blocks, but

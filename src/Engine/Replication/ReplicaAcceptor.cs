@@ -36,7 +36,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     // Held by every change of the log's end or the hard state. Taken before the replica's gate, never after.
     private readonly Lock _turn = new();
 
-    // How many wait for the turn with little patience. Interlocked.
+    // How many wait for the turn with little timeout. Interlocked.
     private int _impatient;
 
     private readonly ReplicationOptions _options;
@@ -143,7 +143,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>
     /// The node that the last leader asked to lead next; empty when it asked none, or another one leads by now.
     /// </summary>
-    public string Heir { get; private set; } = "";
+    public string Transferee { get; private set; } = "";
 
     /// <summary>How long ago the lease that was granted last ended; not positive while it runs.</summary>
     public TimeSpan LeaseOverFor => _leases.OverFor;
@@ -200,7 +200,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
                 || (notice.Epoch != Replica.Promise.PromisedEpoch && !ReplicationFaults.AnyRelease)
             )
                 return;
-            (ExpectsLeader, Heir) = (false, notice.Heir);
+            (ExpectsLeader, Transferee) = (false, notice.Heir);
             _leases.Release(notice.Epoch, notice.LowWater);
         }
     }

@@ -78,8 +78,8 @@ internal sealed partial class ReplicatedLog
     /// Completes with true when a condition on the peers holds, with false when the time is up or leadership ends.
     /// </summary>
     /// <param name="condition">Asked under the lock: quick, and without effects.</param>
-    /// <param name="patience">Looked at on ticks.</param>
-    public Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan patience)
+    /// <param name="timeout">Looked at on ticks.</param>
+    public Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan timeout)
     {
         lock (_gate)
         {
@@ -87,7 +87,7 @@ internal sealed partial class ReplicatedLog
                 return Task.FromResult(false);
             if (condition())
                 return Task.FromResult(true);
-            var waiter = new Waiter(condition, After(patience));
+            var waiter = new Waiter(condition, After(timeout));
             _waiters.Add(waiter);
             return waiter.Task;
         }

@@ -99,7 +99,7 @@ internal sealed partial class ReplicatedLog
     /// configuration that is in the log.
     /// </summary>
     /// <param name="voters">The voters to be; new ones must exist by now, under ids that were never used.</param>
-    /// <param name="patience">
+    /// <param name="timeout">
     /// How long newcomers may pause while they catch up, and each step may take to be committed.
     /// </param>
     /// <param name="enqueue">Enqueues a configuration record.</param>
@@ -109,7 +109,7 @@ internal sealed partial class ReplicatedLog
     /// <returns>Null when the new configuration is committed.</returns>
     public async Task<Failure?> ChangeMembershipAsync(
         ReplicaDescriptor[] voters,
-        TimeSpan patience,
+        TimeSpan timeout,
         Func<RangeConfiguration, Lsn?> enqueue,
         CancellationToken catchingUp
     )
@@ -136,17 +136,17 @@ internal sealed partial class ReplicatedLog
         {
             if (!old.IsJoint)
             {
-                if (!await HaveCaughtUpAsync([.. voters.Except(old.Voters)], patience, catchingUp))
+                if (!await HaveCaughtUpAsync([.. voters.Except(old.Voters)], timeout, catchingUp))
                     return Failure.NotApplied(ErrorCode.Unavailable, "the new replicas do not catch up");
-                if (await ProposeAsync(new RangeConfiguration(voters, old.Voters), patience, enqueue) is { } failure)
+                if (await ProposeAsync(new RangeConfiguration(voters, old.Voters), timeout, enqueue) is { } failure)
                     return failure;
             }
 
             // Only a committed joint configuration keeps the old voters from electing a replica that knows neither.
-            if (!await WaitUntilAsync(IsConfigurationCommitted, patience))
+            if (!await WaitUntilAsync(IsConfigurationCommitted, timeout))
                 return Failure.Unknown(ErrorCode.OutcomeUnknown, "the joint configuration is not committed yet");
             var final = old.IsJoint ? old.Voters : voters;
-            if (await ProposeAsync(new RangeConfiguration(final, []), patience, enqueue) is { } unfinished)
+            if (await ProposeAsync(new RangeConfiguration(final, []), timeout, enqueue) is { } unfinished)
                 return Failure.Unknown(
                     ErrorCode.OutcomeUnknown,
                     $"the joint configuration is in force, and will be left: {unfinished.Detail}"
@@ -169,7 +169,7 @@ internal sealed partial class ReplicatedLog
     /// <summary>Waits as long as the newcomers make progress: the total depends on the size of the state.</summary>
     private async Task<bool> HaveCaughtUpAsync(
         ReplicaDescriptor[] newcomers,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken catchingUp
     )
     {
@@ -179,7 +179,7 @@ internal sealed partial class ReplicatedLog
             lock (_gate)
                 progress = Progressed();
             if (
-                await WaitUntilAsync(() => catchingUp.IsCancellationRequested || HaveCaughtUp(), patience)
+                await WaitUntilAsync(() => catchingUp.IsCancellationRequested || HaveCaughtUp(), timeout)
                 && !catchingUp.IsCancellationRequested
             )
                 return true;
@@ -205,13 +205,13 @@ internal sealed partial class ReplicatedLog
 
     private async Task<Failure?> ProposeAsync(
         RangeConfiguration configuration,
-        TimeSpan patience,
+        TimeSpan timeout,
         Func<RangeConfiguration, Lsn?> enqueue
     )
     {
         if (enqueue(configuration) is not { } lsn)
             return Failure.NotApplied(ErrorCode.Unavailable, "the leader takes no records");
-        if (!await WaitUntilAsync(() => _observed >= lsn || !Stands(), patience))
+        if (!await WaitUntilAsync(() => _observed >= lsn || !Stands(), timeout))
             return Failure.Unknown(ErrorCode.OutcomeUnknown, $"the configuration {configuration} is not committed yet");
         lock (_gate)
             return Stands()

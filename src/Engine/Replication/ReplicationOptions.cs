@@ -44,10 +44,10 @@ public sealed record ReplicationOptions
     /// How long a replica of a range that was split off waits for the replica of the old range on its node before it
     /// takes a snapshot from its leader.
     /// </summary>
-    public TimeSpan FillPatience { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan FillTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a split waits for the node of a reader, whose region may just have been cut off.</summary>
-    public TimeSpan ReaderPatience { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan ReaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How long the log keeps records for a silent follower.</summary>
     public TimeSpan RetainFor { get; init; } = TimeSpan.FromSeconds(30);

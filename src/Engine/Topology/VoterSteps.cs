@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Topology;
 /// Leads the voters of a strong range to the nodes that should hold it. Pure. What holds:
 /// <list type="bullet">
 /// <item>
-/// A change adds at most one voter to several, and removes at most one. The range's row in the meta range follows after
+/// A change adds at most one voter to several, and removes at most one. The range's row in the catalog follows after
 /// each change, and only nodes in the row can lead. So if the leader dies before it wrote the row, another voter of a
 /// quorum is still in it.
 /// </item>

@@ -16,7 +16,7 @@ public static class PresentSnapshot
     /// How long to wait for a clock that is ahead by more than the maximum offset. Nodes compare their clocks every
     /// second, and follow one that is ahead correctly. If a clock is wrong, no range can be read at its time.
     /// </summary>
-    private static readonly TimeSpan FollowPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FollowTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the options of a transaction. A read-only one gets its snapshot.</summary>
     /// <param name="context">The node's context.</param>
@@ -52,7 +52,7 @@ public static class PresentSnapshot
             return began;
         var started = context.Time.GetTimestamp();
         var highest = await ReadClocksAsync(context, cancellationToken);
-        while (highest is { } ahead && context.Time.GetElapsedTime(started) < FollowPatience)
+        while (highest is { } ahead && context.Time.GetElapsedTime(started) < FollowTimeout)
         {
             if (context.Clock.TryReceive(ahead))
                 return Timestamp.Later(began, ahead);

@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Access;
 
 /// <summary>
-/// API keys as rows of the meta range. Every node checks that range each second anyway, so a revocation needs no
+/// API keys as rows of the catalog. Every node checks that range each second anyway, so a revocation needs no
 /// message of its own.
 /// </summary>
 internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyStore

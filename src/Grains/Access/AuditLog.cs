@@ -34,7 +34,7 @@ internal sealed partial class AuditLog(
     private static readonly TimeSpan Retention = TimeSpan.FromDays(365);
 
     /// <summary>How long an act waits for its entry. The node keeps trying to store the entry after that.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EntryTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan StoreTime = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
@@ -100,7 +100,9 @@ internal sealed partial class AuditLog(
     {
         var json = JsonSerializer.Serialize(entry, JsonSerializerOptions.Web);
         Recorded(logger, json);
-        await StoreAsync(entry, json).WaitAsync(Patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await StoreAsync(entry, json)
+            .WaitAsync(EntryTimeout, time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task StoreAsync(AuditEntry entry, string json)

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>
-/// The rows of backups and restores in the meta range. At most one job runs. A job changes the meta range only on
+/// The rows of backups and restores in the catalog. At most one job runs. A job changes the catalog only on
 /// condition that its row still says so. Any node may therefore end a job that it takes for dead, even by mistake.
 /// </summary>
 internal sealed class BackupJobs(

@@ -17,11 +17,11 @@ internal sealed class JobRun(
     CancellationToken stopping
 )
 {
-    /// <summary>Each report makes all nodes read the meta range.</summary>
+    /// <summary>Each report makes all nodes read the catalog.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>How long one step is tried. Elections and restarts of other nodes take much less.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
@@ -93,7 +93,7 @@ internal sealed class JobRun(
         await ContinueAsync();
     }
 
-    /// <summary>Changes rows of the meta range, unless the job has ended.</summary>
+    /// <summary>Changes rows of the catalog, unless the job has ended.</summary>
     public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) =>
         jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
 
@@ -112,7 +112,7 @@ internal sealed class JobRun(
     /// </summary>
     private async Task RepeatAsync(Func<Task> step)
     {
-        var budget = new TimeBudget(time, Patience);
+        var budget = new TimeBudget(time, StepTimeout);
         while (true)
         {
             try

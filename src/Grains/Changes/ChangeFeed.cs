@@ -98,9 +98,7 @@ internal sealed class ChangeFeed(
         }
         catch (TimeoutException)
         {
-            throw new GrainDbException(
-                Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer in time")
-            );
+            throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not answer in time"));
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class ChangeStream : IChangeStream
     private const int MinAnswerBytes = 16 * 1024;
 
     /// <summary>How long the ranges may take to confirm that they are complete up to the present.</summary>
-    private static readonly TimeSpan ProgressPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ProgressTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _closing = new();
@@ -220,7 +220,7 @@ internal sealed class ChangeStream : IChangeStream
     private async Task ResolveUpToNowAsync(CancellationToken cancellationToken)
     {
         var now = _clock.Now();
-        var budget = new TimeBudget(_time, ProgressPatience);
+        var budget = new TimeBudget(_time, ProgressTimeout);
         while (true)
         {
             Task changed;

@@ -24,7 +24,7 @@ internal sealed class RangeReading(
     /// <summary>
     /// Time for the answer and for a change of leader, in addition to the time that the leader waits for changes.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(1));
 
@@ -137,7 +137,7 @@ internal sealed class RangeReading(
         owner.BeginWaiting(index, () => _waiting = waiting);
         try
         {
-            return await AskAsync(ChangeLimits.MaxRangeWait + Patience, ChangeLimits.MaxRangeWait, waiting.Token);
+            return await AskAsync(ChangeLimits.MaxRangeWait + RetryTimeout, ChangeLimits.MaxRangeWait, waiting.Token);
         }
         finally
         {
@@ -148,7 +148,7 @@ internal sealed class RangeReading(
     /// <summary>A second attempt has less time left, so the leader must wait for a shorter time.</summary>
     private static TimeSpan WaitOf(TimeBudget budget, TimeSpan wait)
     {
-        var left = budget.Left - Patience;
+        var left = budget.Left - RetryTimeout;
         return left < TimeSpan.Zero ? TimeSpan.Zero
             : left < wait ? left
             : wait;

@@ -40,13 +40,13 @@ internal sealed class ClockWatch(
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a round waits for answers. Later answers count in the next round.</summary>
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// How long the start of the node waits for the first comparison. If too few other nodes are up by then, the node
     /// starts all the same, and serves once they are.
     /// </summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ClockAgreement _agreement = new(
         node.Name,
@@ -90,7 +90,7 @@ internal sealed class ClockWatch(
 
     protected override async Task StartedAsync(CancellationToken cancellationToken) =>
         await _compared
-            .Task.WaitAsync(StartPatience, Time, cancellationToken)
+            .Task.WaitAsync(StartTimeout, Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     protected override TimeSpan Period => databaseTime.IsSettled ? LookInterval : IntervalAtStart;
@@ -125,7 +125,7 @@ internal sealed class ClockWatch(
         string[] others = [.. live.Names().Where(name => name != node.Name)];
         var (asked, wall) = (Time.GetTimestamp(), Time.GetUtcNow());
         await Task.WhenAll(others.Select(other => AskAsync(other, others)))
-            .WaitAsync(AnswerPatience, Time, stopping)
+            .WaitAsync(AnswerTimeout, Time, stopping)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         stopping.ThrowIfCancellationRequested();
 
@@ -183,8 +183,8 @@ internal sealed class ClockWatch(
     }
 
     /// <summary>
-    /// A starting node must not trust its own clock alone. It waits for a majority of the nodes that hold the meta
-    /// range; without them it could not serve anyway.
+    /// A starting node must not trust its own clock alone. It waits for a majority of the nodes that hold the
+    /// catalog; without them it could not serve anyway.
     /// </summary>
     private bool HasMetaMajority()
     {

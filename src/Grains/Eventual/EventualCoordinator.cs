@@ -23,8 +23,8 @@ internal sealed class EventualCoordinator(
     TimeProvider time
 )
 {
-    /// <summary>How long to wait for a newer view of the meta range.</summary>
-    private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
+    /// <summary>How long to wait for a newer view of the catalog.</summary>
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -97,7 +97,7 @@ internal sealed class EventualCoordinator(
         }
     }
 
-    /// <summary>The caller tries again after this refusal: the meta range may only be changing its leader.</summary>
+    /// <summary>The caller tries again after this refusal: the catalog may only be changing its leader.</summary>
     private Failure Behind(RangeId partition) =>
         Failure.NotApplied(
             ErrorCode.RangeMoved,
@@ -110,7 +110,7 @@ internal sealed class EventualCoordinator(
     /// </summary>
     private async Task<EventualPartition?> FindNewerAsync(EventualPartition than, TimeSpan left)
     {
-        await meta.TryRefreshAsync(left < RefreshPatience ? left : RefreshPatience, CancellationToken.None);
+        await meta.TryRefreshAsync(left < RefreshTimeout ? left : RefreshTimeout, CancellationToken.None);
         return
             left > TimeSpan.Zero
             && partitions.Find(than.Range.Id) is { } newer
@@ -121,7 +121,7 @@ internal sealed class EventualCoordinator(
     }
 
     /// <summary>
-    /// The partition by a newer configuration. After a pause also by the same one: the meta range may be unreachable,
+    /// The partition by a newer configuration. After a pause also by the same one: the catalog may be unreachable,
     /// or a replica is only being opened. Null when there is no time left, or this node's replica was replaced.
     /// </summary>
     private async Task<EventualPartition?> FindAgainAsync(EventualPartition than, TimeBudget budget)
@@ -140,13 +140,13 @@ internal sealed class EventualCoordinator(
     private async Task<(EventualReplica? Replica, EventualPartition? Partition, Failure? Failure)> FindAsync(
         RangeId partition,
         long configuration,
-        TimeSpan patience
+        TimeSpan timeout
     )
     {
         var found = partitions.Find(partition);
         if (found is null || found.Configuration.Version < configuration)
         {
-            await meta.TryRefreshAsync(patience < RefreshPatience ? patience : RefreshPatience, CancellationToken.None);
+            await meta.TryRefreshAsync(timeout < RefreshTimeout ? timeout : RefreshTimeout, CancellationToken.None);
             found = partitions.Find(partition);
         }
 

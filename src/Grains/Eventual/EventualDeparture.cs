@@ -38,7 +38,7 @@ internal sealed class EventualDeparture(
 
     /// <summary>
     /// Why attempts have failed since the last round without a wait. The log has each reason once, because a region may
-    /// be cut off from the meta range for hours.
+    /// be cut off from the catalog for hours.
     /// </summary>
     private readonly HashSet<string> _told = new(StringComparer.Ordinal);
 

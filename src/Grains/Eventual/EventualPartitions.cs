@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Eventual;
 
-/// <summary>A partition in one view of the meta range.</summary>
+/// <summary>A partition in one view of the catalog.</summary>
 /// <param name="Keyspace">Its keyspace.</param>
 /// <param name="Range">Its descriptor; the generation is the version of the configuration.</param>
 /// <param name="Configuration">Its replicas, and the nodes that may keep hints for it.</param>
@@ -30,7 +30,7 @@ internal sealed record EventualPartition(
     public required PartitionConfiguration Compared { get; init; }
 }
 
-/// <summary>Partitions of active eventual keyspaces by this node's view of the meta range.</summary>
+/// <summary>Partitions of active eventual keyspaces by this node's view of the catalog.</summary>
 internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
 {
     /// <summary>

@@ -25,6 +25,6 @@ internal static class EventualParts
         services.AddPart<NodeHints>();
         services.AddPart<HintDelivery>();
         services.AddPart<EventualInstruments>();
-        services.AddPart<EventualCare>();
+        services.AddPart<AntiEntropy>();
     }
 }

@@ -30,7 +30,7 @@ internal sealed class EventualReplacement(
     ILogger<EventualReplacement> logger
 )
 {
-    /// <summary>Replicas replaced by one change of the meta range.</summary>
+    /// <summary>Replicas replaced by one change of the catalog.</summary>
     private const int MaxAtOnce = 64;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -38,7 +38,7 @@ internal sealed class EventualReplacement(
     private long? _looked;
 
     /// <summary>
-    /// Why the last attempt failed. The log has each reason once, because a region may be cut off from the meta range
+    /// Why the last attempt failed. The log has each reason once, because a region may be cut off from the catalog
     /// for hours.
     /// </summary>
     private string? _problem;

@@ -24,7 +24,7 @@ internal sealed class EventualReplicaGrain(
     EventualAnswers answers,
     EventualCoordinator coordinator,
     EventualHost host,
-    EventualCare care
+    AntiEntropy care
 ) : Grain, IEventualReplicaGrain
 {
     private RangeId _partition;

@@ -36,7 +36,7 @@ internal sealed class EventualStore(
 ) : IEventualStore
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// A refused request is repeated while it has more time left than this, or more than a quarter of its time. An
@@ -127,7 +127,7 @@ internal sealed class EventualStore(
     public async Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (partitions.Find(partition) is null)
-            await meta.TryRefreshAsync(new TimeBudget(time, timeout).AtMost(RefreshPatience), cancellationToken);
+            await meta.TryRefreshAsync(new TimeBudget(time, timeout).AtMost(RefreshTimeout), cancellationToken);
         if (partitions.Find(partition) is not { } found)
         {
             return meta.Current?.FindRange(partition) is null
@@ -306,7 +306,7 @@ internal sealed class EventualStore(
             }
 
             await Task.Delay(Pause, time, cancellationToken);
-            await meta.TryRefreshAsync(budget.AtMost(RefreshPatience), cancellationToken);
+            await meta.TryRefreshAsync(budget.AtMost(RefreshTimeout), cancellationToken);
         }
 
         return T.Failed(

@@ -95,7 +95,7 @@ internal sealed class HintDelivery(
         await handoff.TellLostAsync(stopping);
     }
 
-    /// <summary>Only the meta range tells that a partition was deleted; this node may not know a new one yet.</summary>
+    /// <summary>Only the catalog tells that a partition was deleted; this node may not know a new one yet.</summary>
     private PartitionConfiguration? ConfigurationOf(RangeId partition)
     {
         if (partitions.Find(partition) is { } found)
@@ -116,6 +116,6 @@ internal sealed class HintDelivery(
         return true;
     }
 
-    /// <summary>The view of the meta range is outdated.</summary>
+    /// <summary>The view of the catalog is outdated.</summary>
     private sealed class UnknownPartitionException : Exception;
 }

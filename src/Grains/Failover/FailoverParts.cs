@@ -16,6 +16,6 @@ internal static class FailoverParts
         services.AddSingleton<ReplacedReplicas>();
         services.AddSingleton<ForcedFailover>();
         services.AddSingleton<IFailover, RegionFailover>();
-        services.AddPart<FailoverCare>();
+        services.AddPart<FailoverDriver>();
     }
 }

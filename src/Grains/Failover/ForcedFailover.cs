@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Failover;
 
 /// <summary>
 /// Previews and begins forced failovers. It asks the readers how far they have come, and replaces all ranges in one
-/// write of the meta range. Each node does the rest from those rows (<see cref="FailoverCare"/>), whatever becomes of
+/// write of the catalog. Each node does the rest from those rows (<see cref="FailoverDriver"/>), whatever becomes of
 /// this one.
 /// </summary>
 internal sealed class ForcedFailover(
@@ -36,7 +36,7 @@ internal sealed class ForcedFailover(
     private static readonly TimeSpan DecisionLead = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the answer waits for the nodes to see the switch.</summary>
-    private static readonly TimeSpan RefreshPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// The switch is written only this soon after the readers were stopped. The rest of their pause is for the write,
@@ -168,7 +168,7 @@ internal sealed class ForcedFailover(
             );
             refreshed.Ignore();
             await refreshed
-                .WaitAsync(RefreshPatience, time, CancellationToken.None)
+                .WaitAsync(RefreshTimeout, time, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return OperationRows.View(view.Current!, operation, waitingFor: null);
         }
@@ -280,7 +280,7 @@ internal sealed class ForcedFailover(
         }
         catch (GrainDbException exception) when (exception.Failure.Retryable && view.Current is { } known)
         {
-            _ = new ForcedPlan(known, request); // the last view may tell why the meta range does not answer
+            _ = new ForcedPlan(known, request); // the last view may tell why the catalog does not answer
             throw;
         }
     }

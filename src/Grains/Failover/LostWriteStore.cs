@@ -45,7 +45,7 @@ internal sealed class LostWriteStore(
     private const int MaxBatchBytes = 1024 * 1024;
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(365);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Stores lost writes durably.</summary>
     /// <returns>Their number.</returns>
@@ -110,7 +110,7 @@ internal sealed class LostWriteStore(
                 meta.WhyCutOff
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
-                        "the meta range did not tell whether the keyspace was failed over; try again"
+                        "the catalog did not tell whether the keyspace was failed over; try again"
                     )
             );
 
@@ -286,7 +286,7 @@ internal sealed class LostWriteStore(
             (
                 await transactions.TransactAsync(
                     new TransactRequest { Writes = [.. rows] },
-                    Patience,
+                    RequestTimeout,
                     cancellationToken
                 )
             ).Failure is

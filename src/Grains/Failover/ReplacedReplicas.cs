@@ -36,9 +36,9 @@ internal sealed class ReplacedReplicas(
     /// replicas yet.
     /// </summary>
     public static bool MustKeep(MetaSnapshot snapshot, RangeId range) =>
-        snapshot.FindHeir(range) is { } heir
-        && snapshot.FindActive(heir.Keyspace) is not null
-        && snapshot.FindMove(heir.Id) is { IsReached: false };
+        snapshot.FindSuccessor(range) is { } successor
+        && snapshot.FindActive(successor.Keyspace) is not null
+        && snapshot.FindMove(successor.Id) is { IsReached: false };
 
     /// <summary>The same, or this node's replica is the only copy that its region has of a successor's keys.</summary>
     public bool MustKeepHere(MetaSnapshot snapshot, RangeId range) =>
@@ -118,7 +118,7 @@ internal sealed class ReplacedReplicas(
         var range = succession.Range;
         if (
             storage.FindReplica(range.Id) is { IsOpened: true } entry
-            && snapshot.FindHeir(range.Id) is not null
+            && snapshot.FindSuccessor(range.Id) is not null
             && snapshot.FindActive(range.Keyspace) is { Keyspace: var keyspace }
         )
         {

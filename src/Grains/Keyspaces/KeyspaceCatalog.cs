@@ -14,7 +14,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Keyspaces;
 
 /// <summary>
-/// Keyspaces as rows of the meta range. Creating one: (1) one conditional write adds the keyspace, marked as being
+/// Keyspaces as rows of the catalog. Creating one: (1) one conditional write adds the keyspace, marked as being
 /// created, with its range descriptors and the ids of their replicas; (2) the nodes make their empty replicas, those
 /// that are up and enough for every range to serve; (3) a second conditional write shows the keyspace. A node that was
 /// down finds later that its replicas are missing, and they are replaced as after the loss of a disk. Deleting: (1) a
@@ -41,7 +41,7 @@ internal sealed class KeyspaceCatalog(
     /// How long a change that may have begun is carried on through failures, such as of a node that died and is not
     /// declared dead yet. After that its caller is told that it is not finished.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan CompletionTimeout = TimeSpan.FromSeconds(8);
 
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
 
@@ -49,7 +49,7 @@ internal sealed class KeyspaceCatalog(
     /// How long one range may take to close. One that has no quorum keeps its keyspace: it may have decided what others
     /// wait for.
     /// </summary>
-    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>Ranges that are closed at a time.</summary>
     private const int MaxClosing = 16;
@@ -85,7 +85,7 @@ internal sealed class KeyspaceCatalog(
             throw new GrainDbException(invalid);
         if (
             keyspace is { Family: KeyspaceFamily.Strong, Regions: null }
-            && live.HasFarNodes
+            && live.HasRemoteNodes
             && await meta.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot
             && snapshot.FindKeyspace(keyspace.Name) is null
         )
@@ -105,7 +105,7 @@ internal sealed class KeyspaceCatalog(
             },
             KeyspacePlacement.Starts(keyspace),
             idempotency,
-            Patience,
+            CompletionTimeout,
             cancellationToken
         );
     }
@@ -137,13 +137,13 @@ internal sealed class KeyspaceCatalog(
         KeyspaceDescriptor keyspace,
         byte[][] starts,
         IdempotencyStamp? idempotency,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var begun = repeated is not null;
-        var budget = new TimeBudget(time, patience);
+        var budget = new TimeBudget(time, timeout);
         while (true)
         {
             try
@@ -201,7 +201,7 @@ internal sealed class KeyspaceCatalog(
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var mayBeChanged = false;
-        var budget = new TimeBudget(time, Patience);
+        var budget = new TimeBudget(time, CompletionTimeout);
         while (true)
         {
             try
@@ -264,7 +264,7 @@ internal sealed class KeyspaceCatalog(
         string name,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) => DeleteAsync(name, deleted: null, idempotency, Patience, cancellationToken);
+    ) => DeleteAsync(name, deleted: null, idempotency, CompletionTimeout, cancellationToken);
 
     /// <summary>
     /// Goes on with a deletion that was begun, and leaves a later keyspace of the same name alone. One attempt: the
@@ -277,12 +277,12 @@ internal sealed class KeyspaceCatalog(
         string name,
         KeyspaceMap? deleted,
         IdempotencyStamp? idempotency,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
-        var budget = new TimeBudget(time, patience);
+        var budget = new TimeBudget(time, timeout);
         while (true)
         {
             KeyspaceMap? asked = null;
@@ -587,7 +587,7 @@ internal sealed class KeyspaceCatalog(
                     _ => calls.Leader(range.Id).CloseAsync(),
                     isWrite: false,
                     waitsForLeader: true,
-                    ClosePatience,
+                    CloseTimeout,
                     cancellation
                 );
                 if (failure is not null)

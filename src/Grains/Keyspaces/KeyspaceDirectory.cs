@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Keyspaces;
 
-/// <summary>The keyspaces out of this node's view of the meta range.</summary>
+/// <summary>The keyspaces out of this node's view of the catalog.</summary>
 internal sealed class KeyspaceDirectory(MetaRequests requests) : IKeyspaceDirectory
 {
     public async ValueTask<KeyspaceDescriptor?> FindAsync(

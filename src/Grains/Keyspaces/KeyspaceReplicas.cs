@@ -19,7 +19,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, HealthMonitor health, IGr
     /// <summary>
     /// How long a node may take to make its replicas. One that hangs is not waited for where the others are enough.
     /// </summary>
-    private static readonly TimeSpan MakePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MakeTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The members that are down. This node's view of the membership may be a moment old, so none is taken for down
@@ -101,7 +101,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, HealthMonitor health, IGr
                 .GetGrain<INodeGrain>(name)
                 .CreateReplicasAsync(new ReplicaCreation(incarnation, replicas) { After = createdAt });
             return (
-                await health.UnlessSilentAsync(name, making).WaitAsync(MakePatience, time, cancellationToken)
+                await health.UnlessSilentAsync(name, making).WaitAsync(MakeTimeout, time, cancellationToken)
             )?.Detail;
         }
         catch (Exception exception)
@@ -112,7 +112,7 @@ internal sealed class KeyspaceReplicas(LiveNodes live, HealthMonitor health, IGr
     }
 
     /// <summary>
-    /// A node that is down leads nothing; when it comes back it learns from the meta range before it leads again. A
+    /// A node that is down leads nothing; when it comes back it learns from the catalog before it leads again. A
     /// silent one may lead on, so it is waited for, unless the others can deny it every majority. One that answers is
     /// never left out: its failure ends this attempt.
     /// </summary>

@@ -31,7 +31,7 @@ internal sealed class LeaseHomes(
     /// alone, so they need no leases of their own.
     /// </summary>
     public string? OwnRegion =>
-        live.HasFarNodes
+        live.HasRemoteNodes
         && !node.IsWitness
         && meta.Current is { } snapshot
         && snapshot.Regions.ElementAtOrDefault(0) != node.Region

@@ -128,7 +128,7 @@ internal sealed partial class LeaseSupervisor(
         private static readonly byte[] Start = LeaseRows.StatePrefix.ToArray();
         private static readonly byte[] End = ScanQuery.EndOfPrefix(Start)!.Value.ToArray();
 
-        public bool TakesRenewals => leader is { HasLease: true, WhyFull: null };
+        public bool TakesRenewals => leader is { HasLease: true, FullReason: null };
 
         public ValueTask<RangeChangesResult> ChangesAsync(Timestamp after, CancellationToken cancellationToken) =>
             leader.ChangesAsync(

@@ -11,12 +11,12 @@ namespace GrainDb.Grains.Links;
 /// </summary>
 internal sealed class ArrivedCalls(IGrainFactory grains, IGrainReferenceRuntime runtime)
 {
-    private readonly ConditionalWeakTable<IInvokable, FarCall> _arrived = [];
+    private readonly ConditionalWeakTable<IInvokable, RemoteCall> _arrived = [];
 
     /// <summary>Whether a call to a grain that is not pinned came from another region.</summary>
     public bool Contains(IInvokable request) => _arrived.TryGetValue(request, out _);
 
-    public Task<object?> CallAsync(FarCall call, CancellationToken cancellationToken)
+    public Task<object?> CallAsync(RemoteCall call, CancellationToken cancellationToken)
     {
         var request = (IInvokable)call.Request;
         if (PinnedGrainDirectory.NodeOf(call.Grain) is null)

@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Links;
 /// <param name="serializer">Orleans' serializer.</param>
 internal sealed class IncomingLink(
     LinkConnection connection,
-    Func<FarCall, CancellationToken, Task<object?>> call,
+    Func<RemoteCall, CancellationToken, Task<object?>> call,
     Serializer serializer
 )
 {
@@ -25,12 +25,12 @@ internal sealed class IncomingLink(
     private readonly ConcurrentDictionary<long, CancellationTokenSource> _running = new();
 
     /// <param name="silo">This node's silo.</param>
-    /// <param name="patience">The connection ends if nothing arrives for this long.</param>
+    /// <param name="timeout">The connection ends if nothing arrives for this long.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public async Task RunAsync(SiloAddress silo, TimeSpan patience, CancellationToken cancellationToken)
+    public async Task RunAsync(SiloAddress silo, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        ending.CancelAfter(patience);
+        ending.CancelAfter(timeout);
         connection.Send(FrameKind.Hello, body: Encoding.UTF8.GetBytes(silo.ToParsableString()));
         await connection.RunAsync(Receive, Heard, ending.Token);
         foreach (var (_, running) in _running)
@@ -38,7 +38,7 @@ internal sealed class IncomingLink(
 
         void Heard()
         {
-            ending.CancelAfter(patience);
+            ending.CancelAfter(timeout);
             if (connection.QuietFor >= BeatInterval)
                 connection.Send(FrameKind.Beat);
         }
@@ -64,7 +64,7 @@ internal sealed class IncomingLink(
             connection.Send(
                 FrameKind.Result,
                 number,
-                serializer.SerializeToArray(await call(serializer.Deserialize<FarCall>(body)!, cancellation.Token))
+                serializer.SerializeToArray(await call(serializer.Deserialize<RemoteCall>(body)!, cancellation.Token))
             );
         }
         catch (Exception exception)

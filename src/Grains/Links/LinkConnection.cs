@@ -18,7 +18,7 @@ internal enum FrameKind : byte
     /// <summary>The first frame of the node that is called: its silo's address, as text.</summary>
     Hello = 2,
 
-    /// <summary>A <see cref="FarCall"/>.</summary>
+    /// <summary>A <see cref="RemoteCall"/>.</summary>
     Call = 3,
 
     /// <summary>The result of a call.</summary>

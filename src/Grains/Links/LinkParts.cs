@@ -10,7 +10,7 @@ internal static class LinkParts
     {
         services.AddSingleton(network);
         services.AddSingleton<ArrivedCalls>();
-        services.AddSingleton<IOutgoingGrainCallFilter, FarCallFilter>();
+        services.AddSingleton<IOutgoingGrainCallFilter, RemoteCallFilter>();
         services.AddPart<RegionLinks>();
     }
 }

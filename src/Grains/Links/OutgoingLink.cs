@@ -16,7 +16,7 @@ internal sealed class OutgoingLink(
     string node,
     string region,
     IRegionNetwork network,
-    FarNodes far,
+    RemoteNodes remote,
     Serializer serializer,
     TimeProvider time,
     ILogger logger
@@ -26,7 +26,7 @@ internal sealed class OutgoingLink(
     /// Time for a connection and its handshakes. TCP asks ever more seldom, so a new attempt finds a link that is back
     /// sooner than an old one.
     /// </summary>
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(150);
@@ -64,7 +64,7 @@ internal sealed class OutgoingLink(
 
     /// <exception cref="PlacementUnavailableException">Nothing was sent.</exception>
     /// <exception cref="TimeoutException">No answer came; the grain may have run.</exception>
-    public async Task<object?> CallAsync(FarCall call, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<object?> CallAsync(RemoteCall call, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var connection = _answering ?? throw Down();
@@ -136,7 +136,7 @@ internal sealed class OutgoingLink(
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         try
         {
-            ending.CancelAfter(ConnectPatience);
+            ending.CancelAfter(ConnectTimeout);
             await using var stream = await network.ConnectAsync(node, ending.Token);
             ending.CancelAfter(Timeout.InfiniteTimeSpan);
             var connection = new LinkConnection(stream, network.Delay, time);
@@ -198,7 +198,7 @@ internal sealed class OutgoingLink(
         if (answering == _answering)
             return;
         _answering = answering;
-        far.Set(node, new FarNode(region, answering is null ? null : _silo));
+        remote.Set(node, new RemoteNode(region, answering is null ? null : _silo));
     }
 
     private PlacementUnavailableException Down() => new($"node {node} in region {region} does not answer");

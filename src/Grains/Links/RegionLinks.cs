@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Links;
 /// </summary>
 internal sealed class RegionLinks(
     IRegionNetwork network,
-    FarNodes far,
+    RemoteNodes remote,
     LiveNodes live,
     ArrivedCalls arrived,
     ILocalSiloDetails silo,
@@ -30,7 +30,7 @@ internal sealed class RegionLinks(
     /// <summary>
     /// A starting node waits this long for its first connections before it takes a region for unreachable.
     /// </summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Regions that start or stop together miss each other for less than this.</summary>
     private static readonly TimeSpan WorthTelling = TimeSpan.FromSeconds(5);
@@ -70,9 +70,9 @@ internal sealed class RegionLinks(
         var passed = TimeSpan.FromTicks(Math.Min(Time.GetElapsedTime(_ticked ?? now, now).Ticks, 2 * Round.Ticks));
         (_ticked, _running) = (now, _running + passed);
         await FollowNetworkAsync(stopping);
-        far.IsSettled |= network.CanBeCut
-            ? _running > StartPatience || _links.All(link => link.Value.Link.HasTried)
-            : far.All.All(node => node.Value.Silo is not null);
+        remote.IsSettled |= network.CanBeCut
+            ? _running > StartTimeout || _links.All(link => link.Value.Link.HasTried)
+            : remote.All.All(node => node.Value.Silo is not null);
         Tick(passed);
     }
 
@@ -86,9 +86,9 @@ internal sealed class RegionLinks(
             await EndAsync(name);
         foreach (var (name, region) in nodes.Where(node => !_links.ContainsKey(node.Key)))
         {
-            far.Set(name, new FarNode(region, Silo: null));
+            remote.Set(name, new RemoteNode(region, Silo: null));
             var (link, ending) = (
-                new OutgoingLink(name, region, network, far, serializer, Time, Logger),
+                new OutgoingLink(name, region, network, remote, serializer, Time, Logger),
                 CancellationTokenSource.CreateLinkedTokenSource(stopping)
             );
             _links[name] = (link, ending, Task.Run(() => link.RunAsync(ending.Token), CancellationToken.None));
@@ -102,7 +102,7 @@ internal sealed class RegionLinks(
         await link.Ending.CancelAsync();
         await link.Running;
         link.Ending.Dispose();
-        far.Remove(name);
+        remote.Remove(name);
     }
 
     /// <summary>

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Writes a checkpoint of each log that has grown or has <see cref="ForeignKeys"/>, one at a time and at a limited
+/// Writes a checkpoint of each log that has grown or has <see cref="SplitLeftovers"/>, one at a time and at a limited
 /// rate. Separate from <see cref="RangeMaintenance"/>, which must not wait for checkpoints.
 /// </summary>
 internal sealed class DueCheckpoints(
@@ -45,7 +45,7 @@ internal sealed class DueCheckpoints(
         replica.ShouldCheckpoint()
         || (
             replica is RangeReplica strong
-            && ForeignKeys.WouldBeCopied(meta.Current, strong)
+            && SplitLeftovers.WouldBeCopied(meta.Current, strong)
             && strong.UnfinishedSplit is null
         );
 

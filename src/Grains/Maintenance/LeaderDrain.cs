@@ -29,16 +29,16 @@ internal sealed class LeaderDrain(
 ) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>How long the other nodes may take to hear that this one stops.</summary>
-    private static readonly TimeSpan NoticePatience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan StopNoticeTimeout = TimeSpan.FromMilliseconds(300);
 
     /// <summary>After this time the node stops even if it still leads ranges. Their leases then expire.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>
     /// The same when a long request has used up the host's time to stop. To successors that have everything,
     /// leaderships go in milliseconds.
     /// </summary>
-    private static readonly TimeSpan LatePatience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan LateDrainTimeout = TimeSpan.FromMilliseconds(300);
 
     /// <summary>How long this node's replica may take to hear from an elected successor.</summary>
     private static readonly TimeSpan FollowTimeout = TimeSpan.FromSeconds(2);
@@ -62,7 +62,7 @@ internal sealed class LeaderDrain(
         await TellAsync(others);
         var isLate = cancellationToken.IsCancellationRequested;
         var started = time.GetTimestamp();
-        using var limit = new CancellationTokenSource(isLate ? LatePatience : Patience, time);
+        using var limit = new CancellationTokenSource(isLate ? LateDrainTimeout : DrainTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(
             isLate ? CancellationToken.None : cancellationToken,
             limit.Token
@@ -105,7 +105,7 @@ internal sealed class LeaderDrain(
     private async Task TellAsync(List<string> others)
     {
         var told = Task.WhenAll(others.Select(name => grains.GetGrain<INodeGrain>(name).NoteStoppingAsync(node.Name)));
-        await told.WaitAsync(NoticePatience, time)
+        await told.WaitAsync(StopNoticeTimeout, time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         told.Ignore();
     }

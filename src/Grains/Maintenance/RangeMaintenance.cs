@@ -19,7 +19,7 @@ internal sealed class RangeMaintenance(
     ReplicaHost host,
     NodeReplicas replicas,
     NodeStorage storage,
-    WideRanges wide,
+    MultiRegionRanges multiRegion,
     MetaCache meta,
     GarbageCollection garbage,
     IdleGarbage idleGarbage,
@@ -75,7 +75,7 @@ internal sealed class RangeMaintenance(
         {
             var isEarly = early.IsDue(idle, bytes) && (early.IsLoadWaiting || !idleGarbage.WaitsToCollect(range));
             var isDue = idle >= options.UnloadIdleAfter || (isEarly && IsWorthUnloading(range, bytes));
-            if (!isDue || wide.StaysLoaded(range) || NeedsLeader(range))
+            if (!isDue || multiRegion.StaysLoaded(range) || NeedsLeader(range))
                 continue;
             early.NoteUnloaded(idle, bytes);
             idleGarbage.NoteUnloading(range);

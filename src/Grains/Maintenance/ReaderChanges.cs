@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
 /// Keeps the readers of ranges that are led here as their rules say. The range's row is authoritative: (1) the leader
-/// has new replicas created; (2) one write to the meta range names them as readers, and lists those that go as leaving;
+/// has new replicas created; (2) one write to the catalog names them as readers, and lists those that go as leaving;
 /// (3) the leader sends its log to the readers of the row; (4) <see cref="VoterChanges"/> deletes the leaving ones. A
 /// crash after (1) leaves an empty replica, which the next leader uses or replaces.
 /// </summary>
@@ -25,18 +25,18 @@ internal sealed class ReaderChanges(
     ILogger<ReaderChanges> logger
 ) : IDisposable
 {
-    /// <summary>With an older view the meta range is probably out of reach, and no row could be written.</summary>
+    /// <summary>With an older view the catalog is probably out of reach, and no row could be written.</summary>
     private static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Changes that wait for their write. The meta range takes one write at a time, so all that wait go together.
+    /// Changes that wait for their write. The catalog takes one write at a time, so all that wait go together.
     /// </summary>
     private readonly ConcurrentDictionary<RangeId, Change> _waiting = new();
     private readonly SemaphoreSlim _writing = new(1, 1);
 
     private sealed record Change(RangeLeader Leader, ReplicaDescriptor[] Created);
 
-    /// <summary>Tells a leader the readers of the last known row. Needs no answer of the meta range.</summary>
+    /// <summary>Tells a leader the readers of the last known row. Needs no answer of the catalog.</summary>
     public void Follow(RangeLeader leader)
     {
         if (meta.Current is not { Regions.Count: > 1 } snapshot || snapshot.FindRange(leader.Range) is not { } range)
@@ -66,7 +66,7 @@ internal sealed class ReaderChanges(
             return null;
         var step = new ReaderPlacement(snapshot, range, name => live.Find(name) is not null, leader.StateOf).Next();
         step = step with { Add = Array.FindAll(step.Add, name => !room.HasRefused(name, range.Id)) };
-        if (step.Add.Length > 0 && ForeignKeys.WouldBeCopied(snapshot, leader.Replica))
+        if (step.Add.Length > 0 && SplitLeftovers.WouldBeCopied(snapshot, leader.Replica))
             return null;
         var isSettled =
             leader is { HasLease: true, HasSettledVoters: true }

@@ -20,7 +20,7 @@ namespace GrainDb.Grains.Maintenance;
 /// <summary>
 /// Changes the voters of ranges that are led here: finishes changes that were begun, replaces voters that are lost with
 /// their disks, and moves the range to the nodes that should hold it. The range's log is authoritative; its row in the
-/// meta range follows, and replicas that take no part any more are deleted after that. After a crash in between, the
+/// catalog follows, and replicas that take no part any more are deleted after that. After a crash in between, the
 /// next leader goes on from the log and the row.
 /// </summary>
 internal sealed class VoterChanges(
@@ -42,10 +42,10 @@ internal sealed class VoterChanges(
     private const int MaxMovesAtOnce = 2;
 
     /// <summary>How long a new replica may make no progress while it catches up.</summary>
-    private static readonly TimeSpan CatchUpPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>How long a step of a change may take to commit.</summary>
-    private static readonly TimeSpan StepPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(1);
 
@@ -91,7 +91,7 @@ internal sealed class VoterChanges(
             return null; // replicas of a range that was split stay until those of the new range beside them are filled
         if (!move.IsReached)
             // A leader whose disk is full hands the range over first.
-            return leader.WhyFull is null ? FindMove(leader, move) : null;
+            return leader.FullReason is null ? FindMove(leader, move) : null;
         if (!leader.HasSettledVoters || !(move.Leaving ?? []).Any(CanDelete))
             return null;
         return stopping =>
@@ -110,7 +110,7 @@ internal sealed class VoterChanges(
         string[] names = [.. voters.Select(voter => voter.Node)];
         if (names.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target))
             return stopping => RecordAsync(leader, sent: 0, stopping);
-        if (ForeignKeys.WouldBeCopied(meta.Current, leader.Replica))
+        if (SplitLeftovers.WouldBeCopied(meta.Current, leader.Replica))
             return null;
         if (
             VoterSteps.Next(names, node.Name, move.Target, health.View.CanLead, CanTakeOver, meta.Current!.RegionOf)
@@ -161,7 +161,7 @@ internal sealed class VoterChanges(
     /// </summary>
     private async Task FinishAsync(RangeLeader leader, CancellationToken stopping)
     {
-        await ChangeAsync(leader, leader.Configuration.Voters, StepPatience);
+        await ChangeAsync(leader, leader.Configuration.Voters, StepTimeout);
         await RecordAsync(leader, sent: 0, stopping);
     }
 
@@ -172,7 +172,7 @@ internal sealed class VoterChanges(
         await ChangeAsync(
             leader,
             [.. leader.Configuration.Voters.Select(voter => voter == lost ? fresh : voter)],
-            CatchUpPatience
+            CatchUpTimeout
         );
         await RecordAsync(leader, sent: 0, stopping);
     }
@@ -199,7 +199,7 @@ internal sealed class VoterChanges(
                 string.Join(", ", wanted)
             );
             using var copying = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            var changing = leader.ChangeMembershipAsync([.. voters], CatchUpPatience, copying.Token);
+            var changing = leader.ChangeMembershipAsync([.. voters], CatchUpTimeout, copying.Token);
             await WatchAsync(
                 leader.Range,
                 [.. wanted.Except(before.Select(voter => voter.Node), StringComparer.Ordinal)],
@@ -245,9 +245,9 @@ internal sealed class VoterChanges(
         }
     }
 
-    private static async Task ChangeAsync(RangeLeader leader, ReplicaDescriptor[] voters, TimeSpan patience)
+    private static async Task ChangeAsync(RangeLeader leader, ReplicaDescriptor[] voters, TimeSpan timeout)
     {
-        if (await leader.ChangeMembershipAsync(voters, patience) is { } failure)
+        if (await leader.ChangeMembershipAsync(voters, timeout) is { } failure)
             throw new InvalidOperationException(failure.Detail);
     }
 
@@ -306,7 +306,7 @@ internal sealed class VoterChanges(
     }
 
     /// <summary>
-    /// Copies the voters from the range's log to its row in the meta range, and notes whether it is where it should be.
+    /// Copies the voters from the range's log to its row in the catalog, and notes whether it is where it should be.
     /// </summary>
     private async Task RecordAsync(RangeLeader leader, long sent, CancellationToken stopping)
     {

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// <c>catalog.json</c>: the rows of the meta range as this node last saw them. A node that starts in a region which is
-/// cut off goes on with them. It is only a copy, so a node without a readable one waits for the meta range.
+/// <c>catalog.json</c>: the rows of the catalog as this node last saw them. A node that starts in a region which is
+/// cut off goes on with them. It is only a copy, so a node without a readable one waits for the catalog.
 /// </summary>
 internal sealed partial class CatalogFile(
     NodeOptions node,
@@ -34,7 +34,7 @@ internal sealed partial class CatalogFile(
     private (Timestamp Version, long At)? _saved;
     private bool _hasFailed;
 
-    /// <summary>Keeps rows that the meta range has just confirmed.</summary>
+    /// <summary>Keeps rows that the catalog has just confirmed.</summary>
     public void Save(Timestamp version, IReadOnlyList<ScanItem> rows)
     {
         lock (_gate)

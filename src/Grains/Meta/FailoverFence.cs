@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Meta;
 internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogicalClock clock)
 {
     /// <summary>
-    /// With an older view, a node shares no transactions with other regions. An election of the meta range takes much
+    /// With an older view, a node shares no transactions with other regions. An election of the catalog takes much
     /// less.
     /// </summary>
     public static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(10);
@@ -101,7 +101,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
             return null;
         var detail =
             $"range {range.Id} has voters in another region, "
-            + "and this node must first learn from the meta range whether a region was failed over";
+            + "and this node must first learn from the catalog whether a region was failed over";
         return Failure.NotApplied(ErrorCode.RegionUnreachable, detail) with { RetryAfter = TimeSpan.FromSeconds(1) };
     }
 

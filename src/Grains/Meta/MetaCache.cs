@@ -12,18 +12,18 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// This node's view of the meta range. Placement and routing read it without waiting; whoever finds it too old asks for
-/// a refresh, and all who ask at once share one. Where the meta range itself is, the node's storage remembers.
+/// This node's view of the catalog. Placement and routing read it without waiting; whoever finds it too old asks for
+/// a refresh, and all who ask at once share one. Where the catalog itself is, the node's storage remembers.
 /// </summary>
 internal sealed class MetaCache
 {
     private const int PageRows = KeyLimits.MaxScanLimit;
 
     /// <summary>
-    /// How long one answer of the meta range may take. Its node may have stopped without a trace; the next attempt asks
+    /// How long one answer of the catalog may take. Its node may have stopped without a trace; the next attempt asks
     /// the leader of that time.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// How long a write without an answer is repeated, and the pause before each repetition. An election takes a second
@@ -32,7 +32,7 @@ internal sealed class MetaCache
     private static readonly TimeSpan RepeatFor = TimeSpan.FromSeconds(5),
         RepeatPause = TimeSpan.FromMilliseconds(50);
 
-    private const string Silent = "the meta range did not answer in time";
+    private const string Silent = "the catalog did not answer in time";
 
     private static readonly WriteCondition NotExists = new(ConditionKind.NotExists, default);
 
@@ -62,7 +62,7 @@ internal sealed class MetaCache
         _time = time;
     }
 
-    /// <summary>Where the meta range is.</summary>
+    /// <summary>Where the catalog is.</summary>
     public RangeDescriptor MetaRange => _storage.MetaRange;
 
     /// <summary>The newest view; null before the first refresh succeeded.</summary>
@@ -74,7 +74,7 @@ internal sealed class MetaCache
     /// <summary>Why no refresh can succeed while this node's region is cut off; null if one may.</summary>
     public Failure? WhyCutOff => _routes.WhyCutOff(MetaRange);
 
-    /// <summary>Which voters the meta range lacks for a majority; null if none is known to.</summary>
+    /// <summary>Which voters the catalog lacks for a majority; null if none is known to.</summary>
     public string? WhyNoMajority =>
         MetaRange is var range && CatalogRange.IsFormed(range) ? _routes.WhyNoMajority(range, isNew: false) : null;
 
@@ -90,7 +90,7 @@ internal sealed class MetaCache
             : WriteId.None;
 
     /// <summary>A view that is at least as new as this call.</summary>
-    /// <exception cref="GrainDbException">The meta range cannot be read, or does not exist yet.</exception>
+    /// <exception cref="GrainDbException">The catalog cannot be read, or does not exist yet.</exception>
     public async Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken)
     {
         Task<MetaSnapshot>? underway;
@@ -107,7 +107,7 @@ internal sealed class MetaCache
     }
 
     /// <summary>
-    /// Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the meta range in other
+    /// Takes a copy of the catalog if it is newer than the view. For a node that cannot reach the catalog in other
     /// regions.
     /// </summary>
     /// <param name="copy">The bytes of a <see cref="CatalogFile"/>, this node's or another one's.</param>
@@ -130,33 +130,33 @@ internal sealed class MetaCache
         Remember(snapshot);
     }
 
-    /// <summary>Refreshes the view, if the meta range answers in time.</summary>
+    /// <summary>Refreshes the view, if the catalog answers in time.</summary>
     /// <returns>Whether the view is at least as new as this call.</returns>
-    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) =>
-        TryAsync(RefreshAsync, patience, _time, cancellationToken);
+    public Task<bool> TryRefreshAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        TryAsync(RefreshAsync, timeout, _time, cancellationToken);
 
     /// <inheritdoc cref="TryRefreshAsync"/>
     public static async Task<bool> TryAsync(
         Func<CancellationToken, Task> refresh,
-        TimeSpan patience,
+        TimeSpan timeout,
         TimeProvider time,
         CancellationToken cancellationToken
     )
     {
-        if (patience <= TimeSpan.Zero)
+        if (timeout <= TimeSpan.Zero)
             return false;
         var running = refresh(cancellationToken);
         await running
-            .WaitAsync(patience, time, cancellationToken)
+            .WaitAsync(timeout, time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         cancellationToken.ThrowIfCancellationRequested();
         return running.IsCompletedSuccessfully;
     }
 
     /// <summary>
-    /// Writes rows of the meta range, conditional on the catalog row of <paramref name="based"/>, then refreshes.
+    /// Writes rows of the catalog, conditional on the catalog row of <paramref name="based"/>, then refreshes.
     /// </summary>
-    /// <returns>False: somebody else changed the meta range first; refresh and decide again.</returns>
+    /// <returns>False: somebody else changed the catalog first; refresh and decide again.</returns>
     /// <exception cref="GrainDbException">The write failed otherwise.</exception>
     public async Task<bool> TryChangeAsync(
         MetaSnapshot based,
@@ -190,7 +190,7 @@ internal sealed class MetaCache
     /// happens.
     /// </summary>
     /// <exception cref="GrainDbException">
-    /// The meta range cannot be asked, or the stamp's key belongs to another request.
+    /// The catalog cannot be asked, or the stamp's key belongs to another request.
     /// </exception>
     public async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
         IdempotencyStamp idempotency,
@@ -208,7 +208,7 @@ internal sealed class MetaCache
         CancellationToken cancellationToken
     ) => (await TryWriteAsync(catalog, NotExists, changes, idempotency: null, cancellationToken)).IsDone;
 
-    /// <summary>The operations of the meta range's leader.</summary>
+    /// <summary>The operations of the catalog's leader.</summary>
     /// <exception cref="GrainDbException">Nothing is heard of it.</exception>
     private IKeyRange MetaLeader => _routes.Find(RangeId.Meta, MetaRange);
 
@@ -278,7 +278,7 @@ internal sealed class MetaCache
         }
     }
 
-    /// <summary>A route to the meta range that is stale for a moment is no concern of the callers.</summary>
+    /// <summary>A route to the catalog that is stale for a moment is no concern of the callers.</summary>
     private static GrainDbException Failed(Failure failure) =>
         new(
             failure.Code == ErrorCode.RangeMoved
@@ -296,7 +296,7 @@ internal sealed class MetaCache
         where T : IFailable<T>
     {
         var result = await AskLeaderAsync(read)
-            .WaitAsync(Patience, _time)
+            .WaitAsync(CallTimeout, _time)
             .OrThrowAsync(Failure.NotApplied(ErrorCode.Unavailable, Silent))
             .ConfigureAwait(false);
         return result.Failure is { } failure ? throw Failed(failure) : result;

@@ -6,17 +6,17 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>
-/// The meta range for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart.
+/// The catalog for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart.
 /// What certainly did not happen because it has no leader is tried again, as <see cref="Ranges.RangeCalls"/> does for
-/// keys, until the caller's time or <see cref="Patience"/> is over. The node's own loops use <see cref="MetaCache"/>:
-/// they come again anyway.
+/// keys, until the caller's time or <see cref="RetryTimeout"/> is over. The node's own loops use
+/// <see cref="MetaCache"/>: they come again anyway.
 /// </summary>
 internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
 {
     /// <summary>
     /// Most time of one step, however late the caller's deadline is. An election takes a second or two.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -24,7 +24,7 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
     public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
         RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
 
-    /// <summary>The same, but in a region that is cut off from the meta range it returns the last known view.</summary>
+    /// <summary>The same, but in a region that is cut off from the catalog it returns the last known view.</summary>
     public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
     {
         try
@@ -39,14 +39,14 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
     }
 
     /// <inheritdoc cref="MetaCache.TryRefreshAsync"/>
-    public Task<bool> TryRefreshAsync(TimeSpan patience, CancellationToken cancellationToken) =>
-        MetaCache.TryAsync(RefreshAsync, patience, time, cancellationToken);
+    public Task<bool> TryRefreshAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        MetaCache.TryAsync(RefreshAsync, timeout, time, cancellationToken);
 
     /// <summary>
-    /// Finds an active keyspace. This node's view may be older than the keyspace: then the meta range tells.
+    /// Finds an active keyspace. This node's view may be older than the keyspace: then the catalog tells.
     /// </summary>
     /// <returns>Null if there is none.</returns>
-    /// <exception cref="GrainDbException">The meta range did not answer in time.</exception>
+    /// <exception cref="GrainDbException">The catalog did not answer in time.</exception>
     public async ValueTask<KeyspaceMap?> FindKeyspaceAsync(
         string name,
         TimeSpan timeout,
@@ -63,7 +63,7 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"this node does not know keyspace '{name}' and cannot look it up, "
-                            + "because the meta range does not answer"
+                            + "because the catalog does not answer"
                     )
             );
     }
@@ -109,7 +109,7 @@ internal sealed class MetaRequests(MetaCache meta, TimeProvider time)
 
     private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken, bool isRead = false)
     {
-        var budget = new TimeBudget(time, Patience);
+        var budget = new TimeBudget(time, RetryTimeout);
         GrainDbException? failed = null;
         while (true)
         {

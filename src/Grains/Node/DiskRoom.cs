@@ -21,7 +21,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     // Changed under the gate.
     private readonly ConcurrentDictionary<string, Reservation> _reserved = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
-    private volatile string? _whyFull;
+    private volatile string? _fullReason;
     private long _freeBytes;
 
     private sealed record Reservation(long Bytes, long Written, int IdleRounds);
@@ -29,7 +29,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     public string Directory => directory;
 
     /// <summary>Why writes are refused, with directory and sizes; null while there is enough space.</summary>
-    public string? WhyFull => _whyFull;
+    public string? FullReason => _fullReason;
 
     /// <summary>As last measured, reserved bytes included.</summary>
     public long FreeBytes => Volatile.Read(ref _freeBytes);
@@ -42,7 +42,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
         var free = files.FreeBytes(directory);
         var reserved = ReservedBeside(directory, harmless: free - needed);
         Volatile.Write(ref _freeBytes, free);
-        _whyFull =
+        _fullReason =
             free - reserved >= needed
                 ? null
                 : $"the disk of {directory} is full: {Describe(free, reserved)}, writes need {needed}";

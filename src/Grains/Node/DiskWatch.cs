@@ -40,7 +40,7 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
         var directory = new KeyValuePair<string, object?>("directory", room.Directory);
         meter.CreateObservableGauge(
             "graindb.disk.full",
-            () => new Measurement<int>(room.WhyFull is null ? 0 : 1, directory),
+            () => new Measurement<int>(room.FullReason is null ? 0 : 1, directory),
             "{disk}",
             "1 while the disk of the data directory is full and writes are refused."
         );
@@ -55,12 +55,12 @@ internal sealed class DiskWatch(NodeOptions node, NodeStorage storage, TimeProvi
 
     private void LogChange(DiskRoom room)
     {
-        if (room.WhyFull is { } reason && (_loggedAt is not { } last || Time.GetElapsedTime(last) >= Reminder))
+        if (room.FullReason is { } reason && (_loggedAt is not { } last || Time.GetElapsedTime(last) >= Reminder))
         {
             DiskWatchLog.Full(Logger, reason);
             _loggedAt = Time.GetTimestamp();
         }
-        else if (room.WhyFull is null && _loggedAt is not null)
+        else if (room.FullReason is null && _loggedAt is not null)
         {
             DiskWatchLog.HasRoom(Logger, room.Directory);
             _loggedAt = null;

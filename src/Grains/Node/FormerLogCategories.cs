@@ -19,6 +19,9 @@ internal static class FormerLogCategories
         ("GrainDb.Grains.Replicas.ReplicaCare", "GrainDb.Grains.Maintenance.SupervisorDriver"),
         ("GrainDb.Grains.Maintenance.ReplicaCare", "GrainDb.Grains.Maintenance.SupervisorDriver"),
         ("GrainDb.Grains.Placement.SilentNodes", "GrainDb.Grains.Placement.HealthMonitor"),
+        ("GrainDb.Grains.Eventual.EventualCare", "GrainDb.Grains.Eventual.AntiEntropy"),
+        ("GrainDb.Grains.Failover.FailoverCare", "GrainDb.Grains.Failover.FailoverDriver"),
+        ("GrainDb.Grains.Maintenance.WideRanges", "GrainDb.Grains.Maintenance.MultiRegionRanges"),
     ];
 
     /// <summary>Repeats each rule for an old category under the new one.</summary>

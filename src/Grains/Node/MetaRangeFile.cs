@@ -6,16 +6,16 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Node;
 
-/// <summary>The location of the meta range, as a node knows it.</summary>
-/// <param name="MetaRange">The meta range's descriptor.</param>
+/// <summary>The location of the catalog, as a node knows it.</summary>
+/// <param name="MetaRange">The catalog's descriptor.</param>
 /// <param name="AsOf">
-/// Version of the catalog row when this descriptor was first read from the meta range; zero if it came from elsewhere.
+/// Version of the catalog row when this descriptor was first read from the catalog; zero if it came from elsewhere.
 /// </param>
 internal sealed record MetaPlace(RangeDescriptor MetaRange, ulong AsOf);
 
 /// <summary>
-/// <c>meta.json</c>: the last known location of the meta range, through which a node finds everything else. It is only
-/// a hint. A node that no longer has the meta range says so, and the epochs of the replicas decide.
+/// <c>meta.json</c>: the last known location of the catalog, through which a node finds everything else. It is only
+/// a hint. A node that no longer has the catalog says so, and the epochs of the replicas decide.
 /// </summary>
 internal static class MetaRangeFile
 {

@@ -16,7 +16,7 @@ public sealed class NodeOptions
     public string Region { get; set; } = "local";
 
     /// <summary>
-    /// Whether the node only votes for the meta range, as the third place beside two regions. It holds no keys of
+    /// Whether the node only votes for the catalog, as the third place beside two regions. It holds no keys of
     /// clients.
     /// </summary>
     public bool IsWitness { get; set; }
@@ -29,11 +29,11 @@ public sealed class NodeOptions
     /// </summary>
     public required string DataDirectory { get; set; }
 
-    /// <summary>The most bootstrap nodes. Each holds a replica of the meta range.</summary>
+    /// <summary>The most bootstrap nodes. Each holds a replica of the catalog.</summary>
     public const int MaxBootstrapNodes = Interfaces.Keyspaces.KeyspaceLimits.MaxReplicationFactor;
 
     /// <summary>
-    /// The nodes that hold the first meta range. Their number is odd and at most <see cref="MaxBootstrapNodes"/>, and
+    /// The nodes that hold the first catalog. Their number is odd and at most <see cref="MaxBootstrapNodes"/>, and
     /// all nodes have the same list in the same order. The first one creates the database.
     /// </summary>
     public required IReadOnlyList<string> BootstrapNodes { get; set; }

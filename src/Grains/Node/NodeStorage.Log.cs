@@ -30,6 +30,6 @@ internal static partial class NodeStorageLog
     )]
     public static partial void Rebuilding(ILogger logger, RangeId range);
 
-    [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the meta range; trying again later")]
+    [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the catalog; trying again later")]
     public static partial void MetaRangeNotSaved(ILogger logger, Exception exception);
 }

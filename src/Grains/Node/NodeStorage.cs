@@ -63,10 +63,10 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 
     public NodeIdentity Identity => _identity ?? throw new InvalidOperationException("the data directory is not open");
 
-    /// <summary>The last known location of the meta range. Durable.</summary>
+    /// <summary>The last known location of the catalog. Durable.</summary>
     public RangeDescriptor MetaRange => MetaPlace.MetaRange;
 
-    /// <summary>The last known location of the meta range, with its version.</summary>
+    /// <summary>The last known location of the catalog, with its version.</summary>
     public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(CatalogRange.Unformed(_node.BootstrapNodes), AsOf: 0);
 
     private ReplicaManifest Manifest =>
@@ -84,13 +84,13 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     }
 
     /// <summary>
-    /// Stores the location of the meta range if it is newer than the known one. Versions of different databases cannot
+    /// Stores the location of the catalog if it is newer than the known one. Versions of different databases cannot
     /// be compared. So a node that belongs to a database ignores locations from elsewhere. If the write fails, the node
     /// keeps the old location until it hears the new one again.
     /// </summary>
-    /// <param name="metaRange">The meta range's descriptor.</param>
+    /// <param name="metaRange">The catalog's descriptor.</param>
     /// <param name="asOf">
-    /// Version of the meta range in which the descriptor was found; zero if it came from elsewhere.
+    /// Version of the catalog in which the descriptor was found; zero if it came from elsewhere.
     /// </param>
     /// <param name="database">The database of the node that sent it; null if it has none.</param>
     public void RememberMetaRange(RangeDescriptor metaRange, Timestamp asOf, Guid? database)
@@ -154,7 +154,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             return Manifest.KnownRanges();
     }
 
-    /// <summary>Commits this node's replica of the meta range to the replica that forms the range.</summary>
+    /// <summary>Commits this node's replica of the catalog to the replica that forms the range.</summary>
     public MetaReplicaOffer OfferMetaReplica(Guid formingReplica)
     {
         lock (_manifestLock)
@@ -162,11 +162,11 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             if (Identity.DatabaseId is { } database)
                 return new(null, $"node {_node.Name} belongs to database {NodeIdentity.NameOf(database)}");
             if (Manifest.Find(RangeId.Meta) is not { IsOpened: false } entry)
-                return new(null, $"node {_node.Name} has no unused replica of the meta range");
+                return new(null, $"node {_node.Name} has no unused replica of the catalog");
             if (Manifest.MetaOfferedTo is { } other && other != formingReplica)
                 return new(
                     null,
-                    $"node {_node.Name} has already committed its replica of the meta range to {other}; "
+                    $"node {_node.Name} has already committed its replica of the catalog to {other}; "
                         + $"it refuses {formingReplica}"
                 );
             Manifest.OfferMeta(formingReplica);
@@ -174,7 +174,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         }
     }
 
-    /// <summary>The last step of forming the meta range. From now on this node's replica may campaign.</summary>
+    /// <summary>The last step of forming the catalog. From now on this node's replica may campaign.</summary>
     public void FormMetaRange(Guid formingReplica, RangeConfiguration initial)
     {
         lock (_manifestLock)
@@ -345,7 +345,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         return Task.CompletedTask;
     }
 
-    /// <summary>Each bootstrap node creates its replica of the meta range itself; see <c>MetaFormation</c>.</summary>
+    /// <summary>Each bootstrap node creates its replica of the catalog itself; see <c>MetaFormation</c>.</summary>
     private void CreateMetaReplica()
     {
         if (

@@ -61,7 +61,7 @@ internal sealed class ReplicaManifest
     /// <param name="Replicas">The replicas, by range.</param>
     /// <param name="Removed">The ids of removed replicas, by range. They can never be created again.</param>
     /// <param name="MetaOfferedTo">
-    /// The replica to which this node has committed its own for forming the meta range. It never changes.
+    /// The replica to which this node has committed its own for forming the catalog. It never changes.
     /// </param>
     internal sealed record Content(
         int Format,
@@ -72,7 +72,7 @@ internal sealed class ReplicaManifest
 
     public IReadOnlyDictionary<long, Entry> Replicas => _content.Replicas;
 
-    /// <summary>The replica to which this node has committed its own for forming the meta range.</summary>
+    /// <summary>The replica to which this node has committed its own for forming the catalog.</summary>
     public Guid? MetaOfferedTo => _content.MetaOfferedTo;
 
     /// <summary>Replicas whose removal was interrupted by a crash.</summary>
@@ -183,7 +183,7 @@ internal sealed class ReplicaManifest
         Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { Initial = initial }) });
     }
 
-    /// <summary>Commits this node's replica of the meta range to the first replica that asks.</summary>
+    /// <summary>Commits this node's replica of the catalog to the first replica that asks.</summary>
     public void OfferMeta(Guid formingReplica)
     {
         if (_content.MetaOfferedTo is null)

@@ -18,11 +18,11 @@ internal sealed partial class ClusterView
 
     /// <summary>Full memory is no reason: the remedy is to restart each node with more.</summary>
     public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
-        storage.Room.WhyFull ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
+        storage.Room.FullReason ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
 
     /// <summary>A full node takes no snapshot, so waiting would only keep it from serving reads.</summary>
     public async Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
-        _hasCaughtUp || storage.Room.WhyFull is not null || storage.Memory.Level == MemoryLevel.Exhausted
+        _hasCaughtUp || storage.Room.FullReason is not null || storage.Memory.Level == MemoryLevel.Exhausted
             ? null
             : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNotCaughtUp;
 

@@ -20,7 +20,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Shows the ring, the nodes and the ranges: rows of the meta range joined with the reports of live nodes.
+/// Shows the ring, the nodes and the ranges: rows of the catalog joined with the reports of live nodes.
 /// </summary>
 internal sealed partial class ClusterView(
     NodeOptions node,
@@ -341,7 +341,7 @@ internal sealed partial class ClusterView(
                 ? "the silo is not an active member of the cluster"
                 : clocks.WhyNotReady
                     ?? membership.NotReady
-                    ?? (readsSuffice ? null : storage.Room.WhyFull ?? storage.Memory.FullReason)
+                    ?? (readsSuffice ? null : storage.Room.FullReason ?? storage.Memory.FullReason)
         );
 
     /// <summary>

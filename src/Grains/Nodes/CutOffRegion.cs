@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Lets a node serve from the newest catalog in its region while the meta range does not answer, where other regions
+/// Lets a node serve from the newest catalog in its region while the catalog does not answer, where other regions
 /// may be the cause.
 /// </summary>
 internal sealed class CutOffRegion(
@@ -24,9 +24,9 @@ internal sealed class CutOffRegion(
 )
 {
     /// <summary>
-    /// How long a starting node waits for a meta range that may have a majority here, although a region is unreachable.
+    /// How long a starting node waits for a catalog that may have a majority here, although a region is unreachable.
     /// </summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _started = time.GetTimestamp();
 
@@ -36,12 +36,12 @@ internal sealed class CutOffRegion(
     /// </summary>
     public async Task<bool> GoesOnAsync()
     {
-        if (!live.HasFarNodes || live.IsConnecting)
+        if (!live.HasRemoteNodes || live.IsConnecting)
             return false;
         if (
             meta.Current is null
             && meta.WhyCutOff is null
-            && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartPatience)
+            && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartTimeout)
         )
             return false;
         if (meta.Current is null)
@@ -64,7 +64,7 @@ internal sealed class CutOffRegion(
     private async Task<bool> AskOwnRegionAsync()
     {
         var asked = live.Names()
-            .Where(name => !live.IsFar(name))
+            .Where(name => !live.IsRemote(name))
             .Select(name => grains.GetGrain<INodeGrain>(name).CopyCatalogAsync(meta.Current?.Version ?? default))
             .ToList();
         await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

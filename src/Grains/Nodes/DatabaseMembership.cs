@@ -17,8 +17,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Joins this node to the database, and keeps its view of the meta range fresh. Each round is idempotent: (1) Fetch the
-/// view. If there is no database yet, the first bootstrap node forms the meta range and creates it. (2) Refuse a
+/// Joins this node to the database, and keeps its view of the catalog fresh. Each round is idempotent: (1) Fetch the
+/// view. If there is no database yet, the first bootstrap node forms the catalog and creates it. (2) Refuse a
 /// database other than the one in the data directory. (3) Write the node's row. (4) On one live node, end dead backup
 /// jobs, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all
 /// bootstrap nodes are up. (5) Delete replicas of deleted ranges.
@@ -84,7 +84,7 @@ internal sealed class DatabaseMembership(
             notReady =
                 await cutOff.GoesOnAsync().WaitAsync(stopping) ? null
                 : exception is GrainDbException ? exception.AsDetail()
-                : $"the meta range does not answer: {exception.WithCauses()}";
+                : $"the catalog does not answer: {exception.WithCauses()}";
         }
 
         notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
@@ -112,7 +112,7 @@ internal sealed class DatabaseMembership(
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         settings.Compare(snapshot);
-        if (snapshot.FirstLive(live.IsUp, live.HasFarNodes) == node.Name)
+        if (snapshot.FirstLive(live.IsUp, live.HasRemoteNodes) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
         sagas.Follow(meta.Current!);

@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Forms the first configuration of the meta range. This happens once in the life of a database, and only the bootstrap
+/// Forms the first configuration of the catalog. This happens once in the life of a database, and only the bootstrap
 /// nodes take part.
 /// <para>
 /// Each bootstrap node with a new data directory creates a meta replica with its own id and an unknown configuration.
@@ -39,19 +39,19 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
     public bool FormsMetaRange => node.BootstrapNodes[0] == node.Name;
 
     /// <summary>
-    /// Whether this node may create the database: it has formed the meta range and belongs to no database yet.
+    /// Whether this node may create the database: it has formed the catalog and belongs to no database yet.
     /// </summary>
     public bool MayCreateDatabase =>
         FormsMetaRange && storage.Identity.DatabaseId is null && IsFormedHere(storage.FindReplica(RangeId.Meta));
 
-    /// <summary>Forms the meta range if that is this node's task. Idempotent.</summary>
+    /// <summary>Forms the catalog if that is this node's task. Idempotent.</summary>
     /// <returns>Why the range is not formed yet; null if it is, or if another node forms it.</returns>
     public async Task<string?> FormAsync(CancellationToken cancellationToken)
     {
         if (!FormsMetaRange || storage.Identity.DatabaseId is not null)
             return null;
         if (storage.FindReplica(RangeId.Meta) is not { } own)
-            return $"node {node.Name} has no replica of the meta range";
+            return $"node {node.Name} has no replica of the catalog";
         if (!IsFormedHere(own))
         {
             if (await LearnAsync(cancellationToken) is { DatabaseId: { } database })
@@ -64,7 +64,7 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
                 )
                 .WaitAsync(cancellationToken);
             if (Array.Find(offers, offer => offer.Replica is null) is { } refused)
-                return $"the meta range cannot be formed: {refused.Refusal}";
+                return $"the catalog cannot be formed: {refused.Refusal}";
             ReplicaDescriptor[] voters =
             [
                 .. node.BootstrapNodes.Select(
@@ -83,7 +83,7 @@ internal sealed class MetaFormation(NodeOptions node, NodeStorage storage, LiveN
     }
 
     /// <summary>
-    /// Asks all live nodes for the voters of the meta range, and keeps the newest answer by the meta range's own
+    /// Asks all live nodes for the voters of the catalog, and keeps the newest answer by the catalog's own
     /// timestamps. So a node that was down while the voters changed finds the present ones, even if none of the old
     /// ones is left. A node that belongs to a database ignores nodes of other databases.
     /// </summary>

@@ -108,7 +108,7 @@ internal static class RangeStatusBuilder
                 .Undecided?.Select(each =>
                     each with
                     {
-                        AnchorRegion = snapshot.FindHeir(each.Anchor) is { } anchor
+                        AnchorRegion = snapshot.FindSuccessor(each.Anchor) is { } anchor
                             ? snapshot.RuleOf(anchor)?.Home
                             : null,
                     }

@@ -44,7 +44,7 @@ internal sealed class RegionStatusBuilder(
         var voters = snapshot.FindRange(RangeId.Meta)?.Nodes.ToList() ?? [];
         var here = voters.Count(name => snapshot.RegionOf(name) == region);
         return here > 0 && here * 2 >= voters.Count
-            ? $"the meta range has {here} of its {voters.Count} voters in this region, and would be lost with it; "
+            ? $"the catalog has {here} of its {voters.Count} voters in this region, and would be lost with it; "
                 + "a third region or a witness prevents that"
             : null;
     }

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Shows the regions. It never waits for the meta range, and only briefly for other nodes: operators ask most when a
+/// Shows the regions. It never waits for the catalog, and only briefly for other nodes: operators ask most when a
 /// link is cut.
 /// </summary>
 internal sealed class RegionViews(
@@ -21,7 +21,7 @@ internal sealed class RegionViews(
     TimeProvider time
 ) : IRegions
 {
-    private static readonly TimeSpan ReportPatience = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromMilliseconds(700);
 
     public async Task<IReadOnlyList<RegionStatus>> GetRegionsAsync(CancellationToken cancellationToken)
     {
@@ -49,7 +49,7 @@ internal sealed class RegionViews(
         try
         {
             return (
-                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)
+                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportTimeout, time, cancellationToken)
             ).Replicas;
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)

@@ -81,7 +81,7 @@ internal sealed class GrainSearch(
     /// <param name="has">Asks the node of that name, and gives up when its answer is not worth the wait.</param>
     public async Task<bool> FindAsync(GrainId grain, Func<string, INodeGrain, Task<bool>> has)
     {
-        if (await FirstAsync(has) is not { } node || live.FindNear(node) is not { } silo)
+        if (await FirstAsync(has) is not { } node || live.FindInRegion(node) is not { } silo)
             return false;
         var version = membership.CurrentSnapshot.Version;
         cache.AddOrUpdate(
@@ -100,7 +100,7 @@ internal sealed class GrainSearch(
     public async Task<string?> FirstAsync(Func<string, INodeGrain, Task<bool>> ask)
     {
         await foreach (
-            var answer in Task.WhenEach(live.Names().Where(name => !live.IsFar(name)).Select(AskAsync).ToList())
+            var answer in Task.WhenEach(live.Names().Where(name => !live.IsRemote(name)).Select(AskAsync).ToList())
         )
         {
             if (await answer is { } node)

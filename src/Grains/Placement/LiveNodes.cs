@@ -8,7 +8,7 @@ namespace GrainDb.Grains.Placement;
 /// The nodes that are up, by their stable names: those that the membership table holds active, and those of other
 /// regions that answer on their links. Asked for every call between nodes, so each snapshot is looked through once.
 /// </summary>
-internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? far = null)
+internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNodes? remote = null)
 {
     private volatile View? _view;
 
@@ -29,16 +29,16 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// The silo of a node of this Orleans cluster; null when it is not active, or in another region. Only such a silo
     /// can be named to Orleans.
     /// </summary>
-    public SiloAddress? FindNear(string node) => IsFar(node) ? null : Find(node);
+    public SiloAddress? FindInRegion(string node) => IsRemote(node) ? null : Find(node);
 
     /// <summary>Whether a node is in the Orleans cluster of another region, up or not.</summary>
-    public bool IsFar(string node) => Current().Far.ContainsKey(node);
+    public bool IsRemote(string node) => Current().Remote.ContainsKey(node);
 
     /// <summary>Whether the database has regions with Orleans clusters of their own.</summary>
-    public bool HasFarNodes => Current().Far.Count > 0;
+    public bool HasRemoteNodes => Current().Remote.Count > 0;
 
     /// <summary>Whether this Orleans cluster is that of one region, so that others can join with theirs.</summary>
-    public bool HasLinks => far is { IsSettled: true };
+    public bool HasLinks => remote is { IsSettled: true };
 
     /// <summary>Regions of which no node answers.</summary>
     public IReadOnlySet<string> UnreachableRegions => Current().Unreachable;
@@ -46,13 +46,13 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
     /// <summary>The region of a node if no node of that region answers; otherwise null.</summary>
     public string? UnreachableRegionOf(string node) =>
         Current() is { Unreachable.Count: > 0 } view
-        && view.Far.TryGetValue(node, out var found)
+        && view.Remote.TryGetValue(node, out var found)
         && view.Unreachable.Contains(found.Region)
             ? found.Region
             : null;
 
     /// <summary>Whether this node has just started, and still makes its first connections to other regions.</summary>
-    public bool IsConnecting => HasFarNodes && !far!.IsSettled;
+    public bool IsConnecting => HasRemoteNodes && !remote!.IsSettled;
 
     /// <summary>
     /// Names the unreachable regions of a strong range if they leave it no majority here; otherwise null.
@@ -78,7 +78,7 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
         if (view.Unreachable.Contains(region))
             throw PlacementUnavailableException.OfRegion(region);
         var nodes = view
-            .Far.Where(node => node.Value.Region == region && node.Value.Silo is not null)
+            .Remote.Where(node => node.Value.Region == region && node.Value.Silo is not null)
             .Select(node => node.Key)
             .OrderByDescending(health.CanLead)
             .ToList();
@@ -99,7 +99,7 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
 
     private View Current()
     {
-        var (snapshot, others) = (membership.CurrentSnapshot, far?.All);
+        var (snapshot, others) = (membership.CurrentSnapshot, remote?.All);
         if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot) && ReferenceEquals(view.Others, others))
             return view;
 
@@ -133,15 +133,15 @@ internal sealed class LiveNodes(IClusterMembershipService membership, FarNodes? 
         ClusterMembershipSnapshot Snapshot,
         object? Others,
         FrozenDictionary<string, SiloAddress> Silos,
-        FrozenDictionary<string, FarNode> Far,
+        FrozenDictionary<string, RemoteNode> Remote,
         FrozenSet<string> Unreachable
     )
     {
         public HealthInput.Membership Membership { get; } =
             new(
                 Silos.ToDictionary(node => node.Key, node => node.Value.ToParsableString(), StringComparer.Ordinal),
-                Far.Keys.ToHashSet(StringComparer.Ordinal),
-                Far.Keys.Where(name => Unreachable.Contains(Far[name].Region)).ToHashSet(StringComparer.Ordinal)
+                Remote.Keys.ToHashSet(StringComparer.Ordinal),
+                Remote.Keys.Where(name => Unreachable.Contains(Remote[name].Region)).ToHashSet(StringComparer.Ordinal)
             );
     }
 }

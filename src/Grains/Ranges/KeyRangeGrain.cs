@@ -108,7 +108,7 @@ internal sealed class KeyRangeGrain(
     protected override async Task WaitForElectionAsync()
     {
         await _campaigning
-            .WaitAsync(ElectionPatience)
+            .WaitAsync(ElectionTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (!_campaigning.IsCompleted && meta.Find(Range) is { } descriptor)
             routes.WakeElsewhereIfNotOpened(descriptor);
@@ -127,13 +127,13 @@ internal sealed class KeyRangeGrain(
         (_leader, _failure, _suggestedLeader) = (result.Leader, result.Failure, result.SuggestedLeader);
         if (_leader is not null)
             return;
-        var heir = result.Descriptor is { } descriptor
+        var transferee = result.Descriptor is { } descriptor
             ? (_suggestedLeader is { } suggested && live.Find(suggested) is not null ? suggested : NextNode(descriptor))
             : null;
-        if (heir is not null && live.IsFar(heir))
+        if (transferee is not null && live.IsRemote(transferee))
             // No activation moves to the Orleans cluster of another region.
-            GrainFactory.AskToCampaignAsync(Range, heir, reason).Ignore();
-        var next = heir is null ? null : live.FindNear(heir);
+            GrainFactory.AskToCampaignAsync(Range, transferee, reason).Ignore();
+        var next = transferee is null ? null : live.FindInRegion(transferee);
         this.RegisterGrainTimer(
             _ =>
             {

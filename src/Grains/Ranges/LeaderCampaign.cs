@@ -51,8 +51,8 @@ internal sealed class LeaderCampaign(
             )
                 return result;
 
-            // The range was split. This node has not heard of it, or the last leader died before it could tell the meta
-            // range.
+            // The range was split. This node has not heard of it, or the last leader died before it could tell the
+            // catalog.
             await splits.DivideAsync(range, CancellationToken.None);
             return meta.Find(range) is { } divided && divided.Generation > descriptor.Generation
                 ? await RunAsync(divided, reason, activation)

@@ -14,7 +14,7 @@ internal abstract class LeaderOperations : Grain, IKeyRange
     /// How long a call waits for an election on this node. After that its caller, who knows the deadline, decides what
     /// to do.
     /// </summary>
-    protected static readonly TimeSpan ElectionPatience = TimeSpan.FromMilliseconds(500);
+    protected static readonly TimeSpan ElectionTimeout = TimeSpan.FromMilliseconds(500);
 
     public ValueTask<WriteResult> WriteAsync(RangeWrite request) =>
         AskAsync(request, static (leader, asked) => leader.WriteAsync(asked));
@@ -60,7 +60,7 @@ internal abstract class LeaderOperations : Grain, IKeyRange
     /// <summary>The leader on this node; null when there is none now.</summary>
     protected abstract RangeLeader? FindLeader();
 
-    /// <summary>Waits for the end of an election on this node, for <see cref="ElectionPatience"/> at most.</summary>
+    /// <summary>Waits for the end of an election on this node, for <see cref="ElectionTimeout"/> at most.</summary>
     protected abstract Task WaitForElectionAsync();
 
     /// <summary>Why there is no leader on this node.</summary>

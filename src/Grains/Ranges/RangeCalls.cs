@@ -25,12 +25,12 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// How long to keep trying while no live node can be asked. One such failure is normal: the leader's node has just
     /// stopped, and another one soon leads.
     /// </summary>
-    private static readonly TimeSpan PatienceWithoutNode = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TimeoutWithoutNode = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A retry wants a newer map, and does not depend on it: the range may be led again while the meta range is not.
+    /// A retry wants a newer map, and does not depend on it: the range may be led again while the catalog is not.
     /// </summary>
-    private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Most requests that fail for a moment only wait for an election. They cost no reports.</summary>
     private static readonly TimeSpan ExplainAfter = TimeSpan.FromMilliseconds(400);
@@ -108,8 +108,8 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                     return result;
                 if (found.Code == ErrorCode.KeyspaceNotFound && !refreshed)
                 {
-                    // The view may be older than the keyspace: look once, at the cost of one small read of the meta
-                    // range.
+                    // The view may be older than the keyspace: look once, at the cost of one small read of the
+                    // catalog.
                     refreshed = await meta.TryRefreshAsync(budget.Left, cancellationToken);
                     if (refreshed)
                         continue;
@@ -117,7 +117,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                         ?? Failure.NotApplied(
                             ErrorCode.Unavailable,
                             $"{found.Detail} in this node's view, which may be outdated, "
-                                + "and the meta range does not answer"
+                                + "and the catalog does not answer"
                         );
                 }
 
@@ -155,11 +155,11 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 return TResult.Failed(failure);
             withoutNodeSince = nobody ? withoutNodeSince ?? time.GetTimestamp() : null;
             if (
-                (withoutNodeSince is { } since && time.GetElapsedTime(since) > PatienceWithoutNode)
+                (withoutNodeSince is { } since && time.GetElapsedTime(since) > TimeoutWithoutNode)
                 || !await budget.TryPauseAsync(Pauses.After(failed, Random.Shared.NextDouble()), cancellationToken)
             )
                 return TResult.Failed(Final(failure));
-            await meta.TryRefreshAsync(budget.AtMost(RefreshPatience), cancellationToken);
+            await meta.TryRefreshAsync(budget.AtMost(RefreshTimeout), cancellationToken);
             if (budget.IsOver)
                 return TResult.Failed(Final(failure));
         }
@@ -189,7 +189,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         catch (Exception exception) when (exception is not (OperationCanceledException or GrainDbException))
         {
             throw new GrainDbException(
-                Failure.NotApplied(ErrorCode.Unavailable, $"the meta range cannot be read: {exception.Message}")
+                Failure.NotApplied(ErrorCode.Unavailable, $"the catalog cannot be read: {exception.Message}")
             );
         }
     }

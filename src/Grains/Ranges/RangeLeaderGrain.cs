@@ -71,7 +71,7 @@ internal sealed class RangeLeaderGrain(
 
     protected override RangeLeader? FindLeader() => local.Find(_range);
 
-    protected override Task WaitForElectionAsync() => host.AttemptEndedAsync(_range, ElectionPatience);
+    protected override Task WaitForElectionAsync() => host.AttemptEndedAsync(_range, ElectionTimeout);
 
     protected override Failure WhyNoLeader() =>
         Failure.NotApplied(ErrorCode.RangeMoved, $"range {_range} is not led on node {node.Name}");

@@ -17,7 +17,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Splits ranges that are led here: (1) a row of the meta range names the new range; (2) each node with a replica
+/// Splits ranges that are led here: (1) a row of the catalog names the new range; (2) each node with a replica
 /// makes an unfilled one of it, if it has the room; (3) the leader logs the split, and leads no more; (4) both ranges
 /// get their rows, and are led again. Each node fills its new replica by itself (<see cref="SplitFilling"/>). If the
 /// leader dies, the next one goes on from the row and the log.
@@ -36,7 +36,7 @@ internal sealed class RangeSplits(
 )
 {
     /// <summary>How long all voters may take to have everything before the leader logs the split.</summary>
-    private static readonly TimeSpan CatchUpPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(10);
 
@@ -211,7 +211,7 @@ internal sealed class RangeSplits(
         {
             return Failure.Unknown(
                 ErrorCode.OutcomeUnknown,
-                $"range {split.Range} is split, and the meta range does not say so yet: {exception.AsDetail()}"
+                $"range {split.Range} is split, and the catalog does not say so yet: {exception.AsDetail()}"
             );
         }
     }
@@ -245,7 +245,7 @@ internal sealed class RangeSplits(
             );
             if (
                 await CreateAsync(replica.Node, request, creation)
-                    .WaitAsync(CatchUpPatience, time, cancellationToken)
+                    .WaitAsync(CatchUpTimeout, time, cancellationToken)
                     .OrThrowAsync(silent) is
                 { } refused
             )
@@ -255,7 +255,7 @@ internal sealed class RangeSplits(
         await Task.WhenAll(
             (split.New.Readers ?? []).Select(reader => CreateReaderAsync(reader, request, cancellationToken))
         );
-        var budget = new TimeBudget(time, CatchUpPatience);
+        var budget = new TimeBudget(time, CatchUpTimeout);
         while (
             !leader.Configuration.Voters.All(voter =>
                 voter.Id == leader.Replica.Options.Incarnation || leader.IsCaughtUp(voter.Id)
@@ -282,7 +282,7 @@ internal sealed class RangeSplits(
         var planned = new PlannedReplica(request.Range, reader.Id, RangeConfiguration.Unknown) { IsUnfilled = true };
         var creating = CreateAsync(reader.Node, request, new ReplicaCreation(row.Incarnation, [planned]));
         creating.Ignore();
-        await Task.WhenAny(creating, Task.Delay(options.ReaderPatience, time, cancellationToken));
+        await Task.WhenAny(creating, Task.Delay(options.ReaderTimeout, time, cancellationToken));
         if (creating.IsCompletedSuccessfully && await creating is { } refused)
             throw new GrainDbException(refused);
     }

@@ -28,7 +28,7 @@ internal sealed class ReadRouting(
     /// <summary>
     /// How long a replica may think before the leader is asked instead; no bound where there is no instead.
     /// </summary>
-    private static readonly TimeSpan ReplicaPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReplicaTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// A snapshot that the request names itself reads the same wherever it can be read at all, so neither a session nor
@@ -156,7 +156,7 @@ internal sealed class ReadRouting(
             : null;
 
     private ValueTask<TResult> WithinAsync<TResult>(ValueTask<TResult> running, bool isBounded) =>
-        running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaPatience, time));
+        running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaTimeout, time));
 
     /// <summary>
     /// A replica that is broken or behind is a reason to ask elsewhere; what is wrong with the request, or with the

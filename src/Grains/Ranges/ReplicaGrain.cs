@@ -16,8 +16,9 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// One replica's voice, pinned to its node: hands every message to the node's <see cref="ReplicaAcceptor"/>, whose disk
-/// work runs in the turn (measured: a hop to another thread costs more than the flush).
+/// Receives the messages for one replica, and is pinned to its node. It hands them to the node's
+/// <see cref="ReplicaAcceptor"/>, whose disk work runs in the turn (measured: a hop to another thread costs more than
+/// the flush).
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]

@@ -7,7 +7,7 @@ using Orleans.Runtime.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Picks the silo from the local, immutable view of the meta range. Two silos whose views differ may pick differently:
+/// Picks the silo from the local, immutable view of the catalog. Two silos whose views differ may pick differently:
 /// that costs a wrong placement, which the grain notices when it activates, and never safety.
 /// </summary>
 internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, MetaCache meta) : IPlacementDirector
@@ -15,7 +15,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
     private static readonly GrainType RangeType = GrainType.Create(GrainTypes.Range);
 
     /// <summary>How long a range that finds no silo waits for a newer view. Its caller tries again anyway.</summary>
-    private static readonly TimeSpan RefreshPatience = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(200);
 
     public async Task<SiloAddress> OnAddActivation(
         PlacementStrategy strategy,
@@ -41,16 +41,16 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
             await meta.RefreshAsync(CancellationToken.None);
         var descriptor = DescriptorOf(range);
 
-        // A node that does not know where the meta range is would wake it where it may not be able to lead. It asks the
+        // A node that does not know where the catalog is would wake it where it may not be able to lead. It asks the
         // others first.
         if (range == RangeId.Meta && !CatalogRange.IsFormed(descriptor))
-            throw new PlacementUnavailableException("this node does not know yet where the meta range is");
+            throw new PlacementUnavailableException("this node does not know yet where the catalog is");
         if (Find(descriptor.Nodes, compatible) is { } silo)
             return silo;
 
-        // A caller in another region may know sooner that the range has moved here. The meta range cannot be asked
+        // A caller in another region may know sooner that the range has moved here. The catalog cannot be asked
         // while it waits for its own placement.
-        if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshPatience, CancellationToken.None))
+        if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshTimeout, CancellationToken.None))
             descriptor = DescriptorOf(range);
         return Find(descriptor.Nodes, compatible) ?? throw WhyNoSilo(descriptor);
     }

@@ -6,13 +6,13 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Writes splits into the meta range. Each step is one conditional write, so whoever does it twice, or too late,
+/// Writes splits into the catalog. Each step is one conditional write, so whoever does it twice, or too late,
 /// changes nothing.
 /// </summary>
 internal sealed class SplitCatalog(MetaCache meta, TimeProvider time)
 {
     /// <summary>Gives both parts of a range their rows. Call it only when the split is in the range's log.</summary>
-    /// <exception cref="GrainDbException">The meta range cannot be read or written.</exception>
+    /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
     public async Task DivideAsync(RangeId range, CancellationToken cancellationToken)
     {
         for (var written = false; !written; )
@@ -32,7 +32,7 @@ internal sealed class SplitCatalog(MetaCache meta, TimeProvider time)
 
     /// <summary>Makes the split this leader's own, before the leader logs it.</summary>
     /// <returns>Null if it was given up, or another leader works on it.</returns>
-    /// <exception cref="GrainDbException">The meta range cannot be read or written.</exception>
+    /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
     public async Task<SplitRow?> TryClaimAsync(Engine.Ranges.RangeLeader leader, CancellationToken cancellationToken)
     {
         while (true)
@@ -56,12 +56,12 @@ internal sealed class SplitCatalog(MetaCache meta, TimeProvider time)
     /// <summary>
     /// Gives a split up that certainly is not in the range's log, unless another leader has claimed it.
     /// </summary>
-    /// <exception cref="GrainDbException">The meta range cannot be read or written.</exception>
+    /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
     public Task GiveUpAsync(SplitRow split, CancellationToken cancellationToken) =>
         RemoveAsync(split, found => !found.IsDivided && found.Epoch == split.Epoch, cancellationToken);
 
     /// <summary>The new range is led: replicas of the old one need not keep its part any more.</summary>
-    /// <exception cref="GrainDbException">The meta range cannot be read or written.</exception>
+    /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
     public Task FinishAsync(SplitRow split, CancellationToken cancellationToken) =>
         RemoveAsync(split, found => found.IsDivided, cancellationToken);
 

@@ -17,7 +17,7 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
     /// How long one call with heartbeats waits for all busy replicas together. The leases of the others depend on this
     /// call; a busy one gets the next heartbeat.
     /// </summary>
-    private static readonly TimeSpan PatienceForBusy = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromMilliseconds(20);
 
     private static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
     private static readonly AppendAnswer Busy = Unable with { Detail = "the replica is busy" };
@@ -40,7 +40,7 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
                 nameof(heartbeats)
             );
         var answers = Array.ConvertAll(heartbeats, heartbeat => Heartbeat(heartbeat, TimeSpan.Zero));
-        var budget = new TimeBudget(time, PatienceForBusy);
+        var budget = new TimeBudget(time, BusyTimeout);
         for (var i = 0; i < answers.Length; i++)
             answers[i] ??= Heartbeat(heartbeats[i], budget.Left) ?? Busy;
         return answers!;
@@ -74,8 +74,8 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         }
     }
 
-    /// <returns>Null when the replica stays busy for longer than <paramref name="patience"/>.</returns>
-    private AppendAnswer? Heartbeat(RangeHeartbeat heartbeat, TimeSpan patience)
+    /// <returns>Null when the replica stays busy for longer than <paramref name="timeout"/>.</returns>
+    private AppendAnswer? Heartbeat(RangeHeartbeat heartbeat, TimeSpan timeout)
     {
         var finding = host.FindAsync(heartbeat.Range, heartbeat.Append.Replica, byLeader: true);
         if (!finding.IsCompletedSuccessfully)
@@ -85,7 +85,7 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         }
 
         var (acceptor, isLost) = finding.Result;
-        return Append(acceptor, isLost, heartbeat.Range, there => there.TryAppend(heartbeat.Append, patience));
+        return Append(acceptor, isLost, heartbeat.Range, there => there.TryAppend(heartbeat.Append, timeout));
     }
 
     private AppendAnswer? Append(

@@ -100,7 +100,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         };
         return FindSlot(range) is not { } slot ? idle
             : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
-            : slot.Report(idle, isDiskFull: storage.Room.WhyFull is not null);
+            : slot.Report(idle, isDiskFull: storage.Room.FullReason is not null);
     }
 
     /// <summary>The slot where somebody has needed the replica; null where nobody has.</summary>
@@ -212,7 +212,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
             )
         {
             // A full disk is told once for the node.
-            if (exception is not DiskFullException || storage.Room.WhyFull is null)
+            if (exception is not DiskFullException || storage.Room.FullReason is null)
                 TellCheckpointFailed(slot.Range, exception.Message);
             return null;
         }

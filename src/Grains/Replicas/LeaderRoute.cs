@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Replicas;
 /// <param name="node">The node at the end of the way; null if the grain directory decides.</param>
 /// <param name="grain">The grain that is called.</param>
 /// <param name="isReplaced">
-/// Whether another node is known to lead. Gets this route, and how long it has been silent beyond its patience.
+/// Whether another node is known to lead. Gets this route, and how long it has been silent beyond its timeout.
 /// </param>
 /// <param name="time">Source of durations.</param>
 internal sealed class LeaderRoute(
@@ -30,13 +30,13 @@ internal sealed class LeaderRoute(
     /// A leader that hands over still answers what it has taken. Its successor is known sooner than that, and the
     /// successor of a silent one later.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SilenceTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// Where the directory decides, the successor may be the very node that works on a slow call. So the grain is asked
     /// for a sign of life first.
     /// </summary>
-    private static readonly TimeSpan ProbePatience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(300);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
 
@@ -168,7 +168,7 @@ internal sealed class LeaderRoute(
         using var replaced = new CancellationTokenSource();
         _replaced = replaced.Token;
         (Task Answer, long Sent)? probe = null;
-        for (var pause = Patience; ; )
+        for (var pause = SilenceTimeout; ; )
         {
             await Task.Delay(pause, time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             TimeSpan overdue;
@@ -182,7 +182,7 @@ internal sealed class LeaderRoute(
 
                 if (probe is { Answer.IsCompletedSuccessfully: true })
                     _silentSince = time.GetTimestamp();
-                overdue = time.GetElapsedTime(_silentSince) - Patience;
+                overdue = time.GetElapsedTime(_silentSince) - SilenceTimeout;
             }
 
             pause = overdue < -Round ? -overdue : Round;
@@ -194,9 +194,9 @@ internal sealed class LeaderRoute(
 
             if (node is null)
             {
-                if (probe is not { } last || (last.Answer.IsFaulted && time.GetElapsedTime(last.Sent) > Patience))
+                if (probe is not { } last || (last.Answer.IsFaulted && time.GetElapsedTime(last.Sent) > SilenceTimeout))
                     probe = (ProbeAsync(), time.GetTimestamp());
-                overdue = time.GetElapsedTime(probe.Value.Sent) - ProbePatience;
+                overdue = time.GetElapsedTime(probe.Value.Sent) - ProbeTimeout;
             }
 
             if (overdue >= TimeSpan.Zero && isReplaced(this, overdue))

@@ -33,13 +33,13 @@ internal sealed class LeaderRoutes(
     private const int LeasesUntilSearch = 2;
 
     /// <summary>How long a search waits for the reports of all nodes before it asks one of them to campaign.</summary>
-    private static readonly TimeSpan ReportPatience = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Most replicas open and load sooner than this, and cost no search.</summary>
-    private static readonly TimeSpan ColdStartPatience = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ColdStartTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long a range without a leader waits for the replica of its first node to open.</summary>
-    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OpeningTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan PauseBetweenCampaigns = TimeSpan.FromSeconds(1);
 
@@ -99,7 +99,7 @@ internal sealed class LeaderRoutes(
     /// Asks a node that answers to campaign, unless one leads or campaigns. The caller repeats this until the range is
     /// led.
     /// </summary>
-    public void WakeWithoutDirectory(RangeDescriptor range) => Search(range, ReportPatience);
+    public void WakeWithoutDirectory(RangeDescriptor range) => Search(range, ReportTimeout);
 
     /// <summary>
     /// Asks another node to campaign if none leads, and the own campaign cannot begin because the replica does not
@@ -107,8 +107,8 @@ internal sealed class LeaderRoutes(
     /// </summary>
     public void WakeElsewhereIfNotOpened(RangeDescriptor range)
     {
-        if (host.ColdStartFor(range.Id) > OpeningPatience && host.FindOpen(range.Id) is null)
-            Search(range, ReportPatience, except: node.Name);
+        if (host.ColdStartFor(range.Id) > OpeningTimeout && host.FindOpen(range.Id) is null)
+            Search(range, ReportTimeout, except: node.Name);
     }
 
     /// <summary>Drops the routes to ranges that are gone.</summary>
@@ -155,7 +155,7 @@ internal sealed class LeaderRoutes(
 
         // The directory of one region cannot name a leader in another one.
         var searched = directory.UnreachableFor
-            ?? (directory.HasFailed && descriptor?.Nodes.Any(live.IsFar) == true ? TimeSpan.Zero : null);
+            ?? (directory.HasFailed && descriptor?.Nodes.Any(live.IsRemote) == true ? TimeSpan.Zero : null);
         return Found(range) ?? (searched is null ? null : Search(descriptor, searched.Value)) ?? directory;
     }
 
@@ -165,7 +165,7 @@ internal sealed class LeaderRoutes(
     /// </summary>
     private LeaderRoute? FindDuringColdStart(RangeId range, RangeDescriptor? descriptor)
     {
-        if (host.ColdStartFor(range) <= ColdStartPatience || descriptor is not { Replicas.Length: > 1 })
+        if (host.ColdStartFor(range) <= ColdStartTimeout || descriptor is not { Replicas.Length: > 1 })
             return null;
         if (host.FindOpen(range) is { ExpectsLeader: true } replica && replica.LeaseOverFor < TimeSpan.Zero)
             return null;
@@ -175,7 +175,7 @@ internal sealed class LeaderRoutes(
     /// <summary>The node that leads, or was just asked to lead; null when none is known.</summary>
     private string? LeaderOf(ReplicaAcceptor replica) =>
         replica.ExpectsLeader ? replica.LeaderNode
-        : replica.Heir.Length > 0 && replica.LeaseOverFor < options.LeaseDuration ? replica.Heir
+        : replica.Transferee.Length > 0 && replica.LeaseOverFor < options.LeaseDuration ? replica.Transferee
         : null;
 
     /// <summary>Whether another node leads than the one at the end of a silent route.</summary>
@@ -217,7 +217,7 @@ internal sealed class LeaderRoutes(
 
         if (
             candidate is not null
-            && searched >= ReportPatience
+            && searched >= ReportTimeout
             && (routes.AskedToCampaign is not { } last || time.GetElapsedTime(last) >= PauseBetweenCampaigns)
         )
         {

@@ -48,7 +48,7 @@ internal static partial class ReplicaHostLog
     )]
     public static partial void GivingUp(ILogger logger, RangeId range);
 
-    [LoggerMessage(1311, LogLevel.Warning, "range {Range}: its row in the meta range is outdated: {Reason}")]
+    [LoggerMessage(1311, LogLevel.Warning, "range {Range}: its row in the catalog is outdated: {Reason}")]
     public static partial void NotRecorded(ILogger logger, RangeId range, string reason);
 
     [LoggerMessage(

@@ -161,12 +161,13 @@ internal sealed class ReplicaHost(
             : Task.CompletedTask;
 
     /// <summary>The same, whichever activation there is, and names the node that is to lead next.</summary>
-    public Task HandOverAsync(RangeLeader leader, string heir) => EndLeadershipAsync(leader, _ => true, heir);
+    public Task HandOverAsync(RangeLeader leader, string transferee) =>
+        EndLeadershipAsync(leader, _ => true, transferee);
 
     /// <summary>Waits until an attempt to lead that is under way on this node has ended, but not for ever.</summary>
-    public async Task AttemptEndedAsync(RangeId range, TimeSpan patience)
+    public async Task AttemptEndedAsync(RangeId range, TimeSpan timeout)
     {
-        if (FindSlot(range) is { } slot && await slot.Turn.WaitAsync(patience))
+        if (FindSlot(range) is { } slot && await slot.Turn.WaitAsync(timeout))
             slot.Turn.Release();
     }
 
@@ -217,7 +218,7 @@ internal sealed class ReplicaHost(
 
     protected override void Abort(ReplicaSlot slot) => slot.Leader?.AbortStart();
 
-    protected override Task EndLeadershipAsync(ReplicaSlot slot) => EndLeadershipAsync(slot, heir: "");
+    protected override Task EndLeadershipAsync(ReplicaSlot slot) => EndLeadershipAsync(slot, transferee: "");
 
     protected override void TellCheckpointFailed(RangeId range, string reason) =>
         ReplicaHostLog.CheckpointFailed(logger, range, reason);
@@ -308,21 +309,21 @@ internal sealed class ReplicaHost(
         return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost);
     }
 
-    private async Task EndLeadershipAsync(RangeLeader leader, Func<ReplicaSlot, bool> mayEnd, string heir = "")
+    private async Task EndLeadershipAsync(RangeLeader leader, Func<ReplicaSlot, bool> mayEnd, string transferee = "")
     {
         var slot = SlotOf(leader.Range);
         using var turn = await slot.EnterAsync();
         if (slot.Leader == leader && mayEnd(slot))
-            await EndLeadershipAsync(slot, heir);
+            await EndLeadershipAsync(slot, transferee);
     }
 
-    private async Task EndLeadershipAsync(ReplicaSlot slot, string heir)
+    private async Task EndLeadershipAsync(ReplicaSlot slot, string transferee)
     {
         if (slot.Leader is not { } leader)
             return;
         local.Remove(leader);
         slot.NoteEnd(leader);
-        await Task.Run(async () => await leader.HandOverAsync(heir));
+        await Task.Run(async () => await leader.HandOverAsync(transferee));
         slot.Leader = null;
         slot.Activation?.Deactivate(
             new DeactivationReason(DeactivationReasonCode.ApplicationRequested, "its leadership ended")

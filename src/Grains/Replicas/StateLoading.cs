@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Replicas;
 internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logger) : IDisposable
 {
     /// <summary>How long a follower waits before it loads, at most for elections, and after an error.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LoadDelay = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
 
@@ -48,7 +48,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
     /// <param name="onBroken">Called with the reason when its state cannot be used.</param>
     public async Task LoadAsync(ReplicaSlot slot, ReplicaAcceptor acceptor, Action<string> onBroken)
     {
-        await Task.Delay(Patience, time);
+        await Task.Delay(LoadDelay, time);
         while (
             slot.Acceptor == acceptor
             && slot.Broken is null
@@ -57,7 +57,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
         {
             if (slot.Range != RangeId.Meta && acceptor.Replica.ReserveLoad() is not null)
             {
-                await Task.Delay(Patience, time); // the node unloads idle ranges meanwhile
+                await Task.Delay(LoadDelay, time); // the node unloads idle ranges meanwhile
                 continue;
             }
 
@@ -66,7 +66,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
             {
                 for (
                     var waited = TimeSpan.Zero;
-                    _elections.Keys.Any(leader => !leader.IsFillingPeer) && waited < Patience;
+                    _elections.Keys.Any(leader => !leader.IsFillingPeer) && waited < LoadDelay;
                     waited += Round
                 )
                     await Task.Delay(Round, time);
@@ -93,7 +93,7 @@ internal sealed class StateLoading(TimeProvider time, ILogger<StateLoading> logg
             {
                 if (slot.Acceptor == acceptor)
                     ReplicaHostLog.NotOpened(logger, acceptor.Replica.Range, exception.Message);
-                await Task.Delay(Patience, time);
+                await Task.Delay(LoadDelay, time);
             }
             catch (Exception exception)
             {

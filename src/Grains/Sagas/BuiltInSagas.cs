@@ -17,7 +17,7 @@ internal sealed class BuiltInSagas(
     ILogger<BuiltInSagas> logger
 ) : BackgroundLoop(time, logger)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PutTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     private readonly Channel<bool> _replaced = Channel.CreateBounded<bool>(1);
@@ -51,7 +51,7 @@ internal sealed class BuiltInSagas(
             {
                 // A stopping node does not wait for the answer: the next start stores the same definitions again.
                 var answer = await definitions
-                    .PutAsync(definition, stamp: null, Patience, stopping)
+                    .PutAsync(definition, stamp: null, PutTimeout, stopping)
                     .WaitAsync(stopping);
                 if (answer.Failure is null)
                     break;

@@ -22,7 +22,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
 
     /// <inheritdoc cref="ISagaStore.OwnRegion"/>
     public string? OwnRegion =>
-        live.HasFarNodes && !node.IsWitness && KeyspaceIn(node.Region) != SystemKeyspaces.Sagas ? node.Region : null;
+        live.HasRemoteNodes && !node.IsWitness && KeyspaceIn(node.Region) != SystemKeyspaces.Sagas ? node.Region : null;
 
     /// <summary>All keyspaces with logs of sagas. A new one comes last, so cursors of lists stay valid.</summary>
     public IReadOnlyList<KeyspaceMap> Keyspaces =>
@@ -81,11 +81,11 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         meta.Current?.FindActive(KeyspaceOf(id))?.Keyspace.FailedOverAt ?? Timestamp.Zero;
 
     /// <summary>Whether a keyspace is at home in another Orleans cluster.</summary>
-    public bool IsFar(KeyspaceMap map) => live.IsFar(map.Ranges[0].Replicas[0].Node);
+    public bool IsRemote(KeyspaceMap map) => live.IsRemote(map.Ranges[0].Replicas[0].Node);
 
     public string? NodeFor(GrainId grain)
     {
-        if (!live.HasFarNodes || meta.Current is not { } snapshot)
+        if (!live.HasRemoteNodes || meta.Current is not { } snapshot)
             return null;
         var id = grain.Key.ToString();
         if (snapshot.FindActive(KeyspaceOf(id))?.Find(SagaKeys.Log(id)) is not { } range)
@@ -107,7 +107,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
     /// Regions that share one Orleans cluster cannot go on alone, so they need no keyspaces of their own.
     /// </summary>
     private bool NeedsOwn(MetaSnapshot snapshot, string region) =>
-        live.HasFarNodes
+        live.HasRemoteNodes
         && snapshot.Regions.ElementAtOrDefault(0) != region
         && snapshot.Members.Any(member =>
             member is { IsWitness: false, State: NodeState.Active } && member.Region == region

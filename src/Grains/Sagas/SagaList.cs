@@ -51,7 +51,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
             if (ahead.Keyspace != keyspace)
                 ahead = (
                     keyspace,
-                    maps.Any(map => map.Keyspace.Name == keyspace && homes.IsFar(map))
+                    maps.Any(map => map.Keyspace.Name == keyspace && homes.IsRemote(map))
                         ? await ReadAheadAsync(keyspace, query, place, timeout, cancellationToken)
                         : []
                 );

@@ -59,7 +59,7 @@ internal sealed class SagaRoutes(
 
         // Nodes that suspect the same node choose the same stand-in.
         var hosts = live.Names()
-            .Where(name => !live.IsFar(name) && health.View.CanLead(name) && !health.View[name].IsSuspected)
+            .Where(name => !live.IsRemote(name) && health.View.CanLead(name) && !health.View[name].IsSuspected)
             .Order(StringComparer.Ordinal)
             .DefaultIfEmpty(node.Name)
             .ToList();

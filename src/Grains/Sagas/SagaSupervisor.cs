@@ -31,10 +31,10 @@ internal sealed class SagaSupervisor(
 ) : BackgroundLoop(time, logger)
 {
     /// <summary>How long an activation may take to handle a due saga before the supervisor wakes it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WakeDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>Limits how long a round waits for a definition that only a metric needs.</summary>
-    private static readonly TimeSpan DefinitionPatience = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan DefinitionTimeout = TimeSpan.FromMilliseconds(200);
 
     private const int RowsPerPage = 500;
     private const int WakesAtOnce = 32;
@@ -116,7 +116,7 @@ internal sealed class SagaSupervisor(
                     leader,
                     range,
                     keyspace.FailedOverAt.ToTime(),
-                    isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : Patience,
+                    isChanged || !_lastRanges.Contains(range.Id) ? TimeSpan.Zero : WakeDelay,
                     stopping
                 );
             }
@@ -137,7 +137,7 @@ internal sealed class SagaSupervisor(
         RangeLeader leader,
         RangeDescriptor range,
         DateTimeOffset failedOverAt,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken stopping
     )
     {
@@ -171,7 +171,7 @@ internal sealed class SagaSupervisor(
                     rows.Count(row => row.Status is SagaStatus.StuckForward or SagaStatus.StuckBackward),
                     0
                 );
-                var overdue = Time.GetUtcNow() - patience;
+                var overdue = Time.GetUtcNow() - timeout;
                 await Parallel.ForEachAsync(
                     rows.Where(row => row.Due <= overdue || row.UpdatedAt < failedOverAt),
                     new ParallelOptions { MaxDegreeOfParallelism = WakesAtOnce, CancellationToken = stopping },
@@ -198,7 +198,7 @@ internal sealed class SagaSupervisor(
                 var (_, definition) = await definitions.FindAsync(
                     sagas.Key.Definition,
                     sagas.Key.Version,
-                    DefinitionPatience,
+                    DefinitionTimeout,
                     stopping
                 );
                 if (definition?.Deadline is { } deadline)

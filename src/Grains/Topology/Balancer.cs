@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Topology;
 /// <summary>
 /// Places the ranges anew when nodes join, leave, are lost or get another weight, and after splits. Ends operations
 /// whose ranges have arrived. One live node does it, the first by name. When it dies the next one goes on, since
-/// everything it needs is in the meta range. Each change is one write that fails if the meta range has changed since it
+/// everything it needs is in the catalog. Each change is one write that fails if the catalog has changed since it
 /// was read, so two nodes that both believe that they are the balancer do no harm. The moves themselves are made by the
 /// leaders of strong ranges, and by <see cref="PartitionMoves"/>.
 /// </summary>
@@ -66,7 +66,7 @@ internal sealed class Balancer(
         var gone = Array.FindAll(members, name => health.View[name].Liveness == Liveness.Lost);
         if (snapshot.MayMove)
             await strays.ReportAsync(snapshot, stopping);
-        if (snapshot.FirstLive(live.IsUp, live.HasFarNodes) != node.Name)
+        if (snapshot.FirstLive(live.IsUp, live.HasRemoteNodes) != node.Name)
             return;
         if (!snapshot.Lost.SetEquals(gone))
         {

@@ -15,7 +15,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Operators' changes of the cluster. Each is one conditional write of the meta range: what the nodes should be, and
+/// Operators' changes of the cluster. Each is one conditional write of the catalog: what the nodes should be, and
 /// where the ranges should go for that. From then on the leaders and the <see cref="Balancer"/> carry it out, whatever
 /// becomes of this node.
 /// </summary>

@@ -33,7 +33,7 @@ internal sealed class PartitionMoves(
     /// </summary>
     private const int MaxAtOnce = 8;
 
-    private static readonly TimeSpan ReportPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Does the next step of every partition that can take one.</summary>
     public async Task GoOnAsync(CancellationToken cancellationToken)
@@ -204,7 +204,7 @@ internal sealed class PartitionMoves(
                 try
                 {
                     var request = new RoomRequest(move.Range, move.Bytes ?? 0, Waiting: move.Range);
-                    if (await room.ReserveAsync(name, request).WaitAsync(ReportPatience, time) is not null)
+                    if (await room.ReserveAsync(name, request).WaitAsync(ReportTimeout, time) is not null)
                         return name;
                 }
                 catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
@@ -235,7 +235,7 @@ internal sealed class PartitionMoves(
         try
         {
             return (
-                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportPatience, time, cancellationToken)
+                await grains.GetGrain<INodeGrain>(name).ReportAsync().WaitAsync(ReportTimeout, time, cancellationToken)
             ).Replicas;
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))

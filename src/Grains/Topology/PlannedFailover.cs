@@ -27,7 +27,7 @@ internal sealed class PlannedFailover(
     /// <param name="to">The new home.</param>
     /// <param name="keyspace">Only this keyspace; null for all, those of the system included.</param>
     /// <param name="cancellationToken">The caller gave up: it may still begin.</param>
-    /// <exception cref="GrainDbException">It was refused, or the meta range did not answer.</exception>
+    /// <exception cref="GrainDbException">It was refused, or the catalog did not answer.</exception>
     public async Task<OperationView> BeginAsync(
         string region,
         string to,

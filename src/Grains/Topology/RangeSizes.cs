@@ -19,12 +19,12 @@ internal sealed class RangeSizes(
 )
 {
     /// <summary>
-    /// What a move adds to an operation besides its bytes: rows of the meta range, the change of voters, a hand-over.
+    /// What a move adds to an operation besides its bytes: rows of the catalog, the change of voters, a hand-over.
     /// Several run at a time.
     /// </summary>
     private const double SecondsPerMove = 0.25;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     /// <returns>
     /// The size of each range at the first of its nodes that answers. If none does, the range has no size: a move does
@@ -57,7 +57,7 @@ internal sealed class RangeSizes(
         {
             return await health
                 .UnlessSilentAsync(name, grains.GetGrain<INodeGrain>(name).MeasureAsync())
-                .WaitAsync(Patience, time, cancellationToken);
+                .WaitAsync(AnswerTimeout, time, cancellationToken);
         }
         catch (Exception) when (!cancellationToken.IsCancellationRequested)
         {

@@ -24,7 +24,7 @@ internal sealed class RuleMoves(MetaCache meta, LiveNodes live, RangeSizes sizes
         if (ReferenceEquals(snapshot, _settled))
             return;
         var changed = SystemRegions
-            .FindChanges(snapshot, RegionRings.Of(snapshot), live.HasFarNodes)
+            .FindChanges(snapshot, RegionRings.Of(snapshot), live.HasRemoteNodes)
             .Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Active))
             .ToList();
         if (changed.Count > 0 && !await meta.TryChangeAsync(snapshot, snapshot.Catalog, changed, cancellationToken))
@@ -32,7 +32,7 @@ internal sealed class RuleMoves(MetaCache meta, LiveNodes live, RangeSizes sizes
         if (PlacementPlanner.PlanRules(meta.Current!, _ => default).Count == 0)
         {
             // The links may come up after the view.
-            _settled = changed.Count == 0 && (live.HasFarNodes || snapshot.Rings.Count < 2) ? snapshot : null;
+            _settled = changed.Count == 0 && (live.HasRemoteNodes || snapshot.Rings.Count < 2) ? snapshot : null;
             return;
         }
 

@@ -9,14 +9,14 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Grains.Topology;
 
 /// <summary>
-/// Finds replicas on this node that no row of the meta range names: a move that was cancelled, or whose leader died,
+/// Finds replicas on this node that no row of the catalog names: a move that was cancelled, or whose leader died,
 /// leaves them. The node does not know whether a leader is about to give them a vote, so it deletes nothing. It lists
 /// them as left behind, and whoever decides about the range has them deleted (<see cref="MoveRow.Leaving"/>).
 /// </summary>
 internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaCache meta, TimeProvider time)
 {
     /// <summary>Until then a replica may be new, and its row on the way.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -38,8 +38,8 @@ internal sealed class StrayReplicas(NodeOptions node, NodeStorage storage, MetaC
             _seen.TryAdd(stray.Replica.Id, time.GetTimestamp());
 
         // A node that is draining gets no replicas, so what it has besides its own is left over.
-        var patience = snapshot.FindNode(node.Name) is { State: NodeState.Draining } ? TimeSpan.Zero : Patience;
-        var due = strays.Where(stray => time.GetElapsedTime(_seen[stray.Replica.Id]) >= patience).ToList();
+        var timeout = snapshot.FindNode(node.Name) is { State: NodeState.Draining } ? TimeSpan.Zero : GracePeriod;
+        var due = strays.Where(stray => time.GetElapsedTime(_seen[stray.Replica.Id]) >= timeout).ToList();
         if (due.Count == 0)
             return;
         await meta.TryChangeAsync(

@@ -68,7 +68,7 @@ internal sealed class CoordinatorRoutes(
         MaySearchFor(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
 
     private bool MaySearchFor(TransactionId transaction) =>
-        meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorNear(transaction);
+        meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorInRegion(transaction);
 
     private Func<string, INodeGrain, Task<bool>> Coordinates(TransactionId transaction) =>
         (name, node) => health.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));

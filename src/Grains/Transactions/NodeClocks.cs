@@ -12,13 +12,13 @@ namespace GrainDb.Grains.Transactions;
 internal sealed class NodeClocks(
     NodeOptions node,
     LiveNodes live,
-    FarNodes far,
+    RemoteNodes remote,
     IGrainFactory grains,
     TimeProvider time
 )
 {
     /// <summary>Whoever asks has another way after the largest offset between clocks.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(250);
 
     private readonly Lock _gate = new();
     private Task<Timestamp?> _running = Task.FromResult<Timestamp?>(null);
@@ -54,7 +54,7 @@ internal sealed class NodeClocks(
         // replicas.
         if (
             live.UnreachableRegions.Count > 0
-            || far.All.Count(other => other.Value.Silo is null && live.IsFar(other.Key)) > 1
+            || remote.All.Count(other => other.Value.Silo is null && live.IsRemote(other.Key)) > 1
         )
             return null;
         var others = live.Names().Where(name => name != node.Name).Select(AskAsync).ToList();
@@ -67,7 +67,9 @@ internal sealed class NodeClocks(
     {
         try
         {
-            return (await grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync().WaitAsync(Patience, time)).Newest;
+            return (
+                await grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync().WaitAsync(AnswerTimeout, time)
+            ).Newest;
         }
         catch (Exception)
         {

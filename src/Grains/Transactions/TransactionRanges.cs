@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// The ranges as this node reaches them: routes by its view of the meta range, and tries again as every request does
+/// The ranges as this node reaches them: routes by its view of the catalog, and tries again as every request does
 /// (<see cref="RangeCalls"/>).
 /// </summary>
 internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence)
@@ -114,8 +114,8 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
     {
         var decision = await RunAsync(
-            snapshot => snapshot.FindHeir(range),
-            heir => calls.Leader(heir.Id).DecideAsync(request),
+            snapshot => snapshot.FindSuccessor(range),
+            successor => calls.Leader(successor.Id).DecideAsync(request),
             isWrite: true,
             timeout,
             CancellationToken.None,
@@ -132,8 +132,8 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
     public async ValueTask<Failure?> ResolveAsync(RangeId range, Resolution[] resolutions, TimeSpan timeout)
     {
         var failure = await RunAsync(
-            snapshot => snapshot.FindHeir(range),
-            heir => calls.Leader(heir.Id).ResolveAsync(resolutions),
+            snapshot => snapshot.FindSuccessor(range),
+            successor => calls.Leader(successor.Id).ResolveAsync(resolutions),
             isWrite: true,
             timeout,
             CancellationToken.None,
@@ -146,7 +146,9 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
     /// Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.
     /// </summary>
     private bool IsGone(RangeId range) =>
-        meta.Current is { } snapshot && range.Value < snapshot.Catalog.NextRangeId && snapshot.FindHeir(range) is null;
+        meta.Current is { } snapshot
+        && range.Value < snapshot.Catalog.NextRangeId
+        && snapshot.FindSuccessor(range) is null;
 
     private async ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request)
     {

@@ -21,7 +21,7 @@ internal sealed class TransactionRecoveries(
 {
     private const int MaxAtOnce = 16;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(2);
 
     protected override TimeSpan Period => Continuous;
 
@@ -63,7 +63,7 @@ internal sealed class TransactionRecoveries(
             report.Participants,
             report.Deadline,
             prepared,
-            Patience
+            RecoveryTimeout
         );
         if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
             decision = await recovery.RecoverAsync(
@@ -71,7 +71,7 @@ internal sealed class TransactionRecoveries(
                 report.Participants,
                 report.Deadline,
                 Timestamp.Zero,
-                Patience
+                RecoveryTimeout
             );
         if (decision is { } found)
             TransactionsLog.Recovered(

@@ -21,15 +21,15 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
 
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
     public string? UnreachableRegionOf(RangeId range) =>
-        IsAnyUnreachable && meta.Current?.FindHeir(range) is { } found ? live.FindCutOff(found) : null;
+        IsAnyUnreachable && meta.Current?.FindSuccessor(range) is { } found ? live.FindCutOff(found) : null;
 
     public string? NodeFor(GrainId grain) =>
-        live.HasFarNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region
+        live.HasRemoteNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region
             ? live.EntranceTo(region, grain, health.View)
             : null;
 
     /// <summary>Whether a transaction began in this Orleans cluster.</summary>
-    public bool IsCoordinatorNear(TransactionId id) => !live.HasFarNodes || OriginOf(id) == node.Region;
+    public bool IsCoordinatorInRegion(TransactionId id) => !live.HasRemoteNodes || OriginOf(id) == node.Region;
 
     /// <summary>Whether no node answers of the region that began a transaction.</summary>
     public bool IsCoordinatorCutOff(TransactionId id) =>
@@ -39,7 +39,7 @@ internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveN
 
     /// <inheritdoc cref="CoordinatorContext.WithOrigin"/>
     public TransactionId WithOrigin(TransactionId id) =>
-        TransactionOrigin.With(id, live.HasFarNodes ? OwnPlace() : null);
+        TransactionOrigin.With(id, live.HasRemoteNodes ? OwnPlace() : null);
 
     /// <summary>
     /// The keys of all other ranges stay locked while they cannot reach the anchor. So the best anchor survives the

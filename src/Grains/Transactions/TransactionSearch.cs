@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>
 /// What became of a transaction, by its id alone: its coordinator knows, while it is there; else the range that
-/// committed it, or one that was told of the decision. That nobody knows anything is an answer only when every range
+/// committed it, or one that was told of the decision. The search rules out a commit only when every range
 /// was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the
 /// coordinator is lost, once every range was made to take nothing of the transaction any more
 /// (docs/protocols/transactions.md, "Giving up"). "Every range" means those within the caller's
@@ -32,7 +32,7 @@ internal sealed class TransactionSearch(
     TimeProvider time
 ) : IDisposable
 {
-    private static readonly TimeSpan CoordinatorPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CoordinatorTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
@@ -59,7 +59,7 @@ internal sealed class TransactionSearch(
         return transaction.Began <= now.Add(clock.MaxOffset) && !IsForgotten(transaction);
     }
 
-    /// <summary>Whether a transaction of this id can have been, so long ago that nobody remembers.</summary>
+    /// <summary>Whether a transaction of this id is so old that its outcome is no longer stored.</summary>
     public bool IsForgotten(TransactionId transaction) =>
         clock.Now() > TransactionDeadline.RememberedUntil(transaction);
 
@@ -75,7 +75,7 @@ internal sealed class TransactionSearch(
             return await FindDecisionAsync(transaction, apiKeyId, timeout, cancellationToken);
         var (hasAnswered, known, _) = await AskCoordinatorAsync(
             transaction,
-            timeout / 2 < CoordinatorPatience ? timeout / 2 : CoordinatorPatience,
+            timeout / 2 < CoordinatorTimeout ? timeout / 2 : CoordinatorTimeout,
             cancellationToken
         );
         if (known is not null && known.Status != TransactionStatus.Unknown)
@@ -139,7 +139,7 @@ internal sealed class TransactionSearch(
         {
             var (hasAnswered, known, isSilent) = await AskCoordinatorAsync(
                 transaction,
-                budget.AtMost(CoordinatorPatience),
+                budget.AtMost(CoordinatorTimeout),
                 cancellationToken
             );
             if (hasAnswered || isSilent)

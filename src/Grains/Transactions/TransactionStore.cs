@@ -44,7 +44,7 @@ internal sealed class TransactionStore(
     /// How long a registration that failed waits for a node to be suspected. A killed node refuses calls at once, and
     /// is suspected later.
     /// </summary>
-    private static readonly TimeSpan SuspicionPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SuspicionTimeout = TimeSpan.FromSeconds(1);
 
     /// <remarks>
     /// The id decides which node's part of the grain directory registers the transaction. If that may be a silent node,
@@ -130,7 +130,7 @@ internal sealed class TransactionStore(
             return true;
         cancellationToken.ThrowIfCancellationRequested();
         return beginning.IsFaulted
-            && await health.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionPatience), time, cancellationToken));
+            && await health.MayHoldUpAsync(Task.Delay(budget.AtMost(SuspicionTimeout), time, cancellationToken));
     }
 
     private async Task<TransactionBegun> ResultOfAsync(Task<TransactionBegun> beginning, Failure late)

@@ -20,7 +20,8 @@ internal static partial class TransactionsLog
     [LoggerMessage(
         1502,
         LogLevel.Debug,
-        "transaction {Transaction}, committed at {Commit}, is carried out everywhere, which its coordinator did not say"
+        "transaction {Transaction}, committed at {Commit}: recovery resolved all ranges; "
+            + "the coordinator had not confirmed them"
     )]
     public static partial void Finished(ILogger logger, TransactionId transaction, Timestamp commit);
 }

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Interfaces.Access;
 
 /// <summary>
-/// The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the meta range
+/// The API keys of the database. Asynchronous methods throw <see cref="Errors.GrainDbException"/> if the catalog
 /// does not answer.
 /// </summary>
 internal interface IApiKeyStore
@@ -16,7 +16,7 @@ internal interface IApiKeyStore
     /// <summary>Whether all nodes can read a version that names the API key that wrote it.</summary>
     bool RecordsWriters { get; }
 
-    /// <summary>Finds a key in this node's copy, which is about a second old while the meta range answers.</summary>
+    /// <summary>Finds a key in this node's copy, which is about a second old while the catalog answers.</summary>
     ApiKey? Find(string id);
 
     /// <summary>Whether an interactive transaction belongs to the key with this id.</summary>

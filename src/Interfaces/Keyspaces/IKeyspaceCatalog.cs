@@ -31,7 +31,7 @@ public sealed record KeyspacePatch(TimeSpan? Retention, IsolationLevel? DefaultI
 }
 
 /// <summary>
-/// The keyspaces of the cluster. The meta range stores them. Failures are <see cref="Errors.GrainDbException"/>.
+/// The keyspaces of the cluster. The catalog stores them. Failures are <see cref="Errors.GrainDbException"/>.
 /// </summary>
 public interface IKeyspaceCatalog
 {

@@ -6,8 +6,8 @@ namespace GrainDb.Interfaces.Keyspaces;
 public interface IKeyspaceDirectory
 {
     /// <summary>
-    /// Finds a keyspace in this node's copy of the meta range. If the name is not there, the node fetches the meta
-    /// range first. For a moment after a keyspace was deleted and created again, this can return the old one. That is
+    /// Finds a keyspace in this node's copy of the catalog. If the name is not there, the node fetches the catalog
+    /// first. For a moment after a keyspace was deleted and created again, this can return the old one. That is
     /// safe: each store refuses keyspaces of the other family.
     /// </summary>
     /// <param name="name">Its name.</param>
@@ -15,7 +15,7 @@ public interface IKeyspaceDirectory
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <returns>Null when there is none.</returns>
     /// <exception cref="Errors.GrainDbException">
-    /// This node does not know the name and could not read the meta range. Nothing was applied.
+    /// This node does not know the name and could not read the catalog. Nothing was applied.
     /// </exception>
     ValueTask<KeyspaceDescriptor?> FindAsync(string name, TimeSpan timeout, CancellationToken cancellationToken);
 }

@@ -72,7 +72,7 @@ public interface IClusterView
     Task CollectGarbageAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Null when this node is ready: its silo is active, its storage is healthy, and it reaches the meta range. Else
+    /// Null when this node is ready: its silo is active, its storage is healthy, and it reaches the catalog. Else
     /// why not.
     /// </summary>
     Task<string?> GetReadinessAsync(CancellationToken cancellationToken);

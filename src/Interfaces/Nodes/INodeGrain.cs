@@ -48,14 +48,14 @@ public interface INodeGrain : IGrainWithStringKey
     Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch);
 
     /// <summary>
-    /// The first bootstrap node forms the meta range. It asks the other bootstrap nodes for their replicas with this
+    /// The first bootstrap node forms the catalog. It asks the other bootstrap nodes for their replicas with this
     /// call. A node offers its replica, durably, to one caller only, and only if nothing was ever written to it.
     /// </summary>
     /// <param name="former">Id of the first bootstrap node's replica.</param>
     [Alias("offer-meta-replica"), ResponseTimeout("00:00:05")]
     Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former);
 
-    /// <summary>The node's database, its newest descriptor of the meta range, and its clocks.</summary>
+    /// <summary>The node's database, its newest descriptor of the catalog, and its clocks.</summary>
     [Alias("meta-knowledge"), ResponseTimeout("00:00:02")]
     Task<MetaKnowledge> GetMetaKnowledgeAsync();
 
@@ -150,10 +150,10 @@ public interface INodeGrain : IGrainWithStringKey
     Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => throw new NotSupportedException();
 
     /// <summary>
-    /// Refreshes the node's view of the meta range. After it returns, the node acts on every change that was made
+    /// Refreshes the node's view of the catalog. After it returns, the node acts on every change that was made
     /// before the call.
     /// </summary>
-    /// <exception cref="GrainDbException">The node cannot read the meta range.</exception>
+    /// <exception cref="GrainDbException">The node cannot read the catalog.</exception>
     [Alias("refresh-view"), ResponseTimeout("00:00:05")]
     Task RefreshViewAsync() => throw new NotSupportedException();
 

@@ -25,7 +25,7 @@ public interface IRangeLeaderGrain : IGrainWithStringKey, IKeyRange
     Task HandOverAsync(string heir);
 
     /// <summary>
-    /// Splits the range. Returns when both ranges are in the meta range; they are led a moment later.
+    /// Splits the range. Returns when both ranges are in the catalog; they are led a moment later.
     /// </summary>
     /// <param name="key">The first routing key of the new range; null for the middle.</param>
     /// <returns>The new range.</returns>

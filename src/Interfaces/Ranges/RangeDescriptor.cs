@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Interfaces.Ranges;
 
 /// <summary>
-/// The meta range's row for one range. The interval is over routing keys
+/// The catalog's row for one range. The interval is over routing keys
 /// (<see cref="Keyspaces.KeyspacePartitioning"/>).
 /// </summary>
 /// <param name="Id">The range.</param>

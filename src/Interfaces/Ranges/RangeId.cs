@@ -7,7 +7,7 @@ namespace GrainDb.Interfaces.Ranges;
 [GenerateSerializer, Immutable, Alias("graindb.rangeid")]
 public readonly record struct RangeId([property: Id(0)] long Value)
 {
-    /// <summary>Range 0, the meta range. It stores keyspaces, range descriptors and topology.</summary>
+    /// <summary>Range 0, the catalog. It stores keyspaces, range descriptors and topology.</summary>
     public static readonly RangeId Meta;
 
     /// <summary>The number in decimal.</summary>

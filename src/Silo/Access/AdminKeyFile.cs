@@ -115,7 +115,7 @@ internal sealed class AdminKeyFile(
     }
 
     /// <summary>
-    /// Waits for the meta range as long as the start of a node does: until the operator stops it. The node's log says
+    /// Waits for the catalog as long as the start of a node does: until the operator stops it. The node's log says
     /// what is missing.
     /// </summary>
     private async Task<T> RetryAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)

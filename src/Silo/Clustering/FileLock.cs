@@ -44,21 +44,21 @@ public sealed class FileLock : IDisposable
     }
 
     /// <summary>
-    /// Takes the lock, and retries for <paramref name="patience"/> with growing pauses. Processes keep the lock for a
+    /// Takes the lock, and retries for <paramref name="timeout"/> with growing pauses. Processes keep the lock for a
     /// few milliseconds, so a timeout means that the process with the lock is stopped.
     /// </summary>
     /// <exception cref="TimeoutException">The file stayed locked.</exception>
-    public static async Task<FileLock> TakeAsync(string path, TimeSpan patience, TimeProvider time)
+    public static async Task<FileLock> TakeAsync(string path, TimeSpan timeout, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(time);
-        var budget = new TimeBudget(time, patience);
+        var budget = new TimeBudget(time, timeout);
         for (var failed = 1; ; failed++)
         {
             if (TryTake(path) is { } taken)
                 return taken;
             if (budget.IsOver)
                 throw new TimeoutException(
-                    $"{path} has been locked by another process for more than {patience.TotalSeconds} s; "
+                    $"{path} has been locked by another process for more than {timeout.TotalSeconds} s; "
                         + "is a node's process stopped?"
                 );
             await Task.Delay(Pauses.After(failed, Random.Shared.NextDouble()), time);

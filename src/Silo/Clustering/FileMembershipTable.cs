@@ -14,13 +14,13 @@ namespace GrainDb.Silo.Clustering;
 /// <para>
 /// If a writer crashes, its change is complete or has no effect, because the file is replaced by one rename. The
 /// operating system releases the lock. If a writer is stopped while it has the lock, all changes fail after
-/// <see cref="LockPatience"/>, and Orleans retries them.
+/// <see cref="LockTimeout"/>, and Orleans retries them.
 /// </para>
 /// </summary>
 public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
 {
     /// <summary>How long a change waits for the lock. Usually it is free within a few milliseconds.</summary>
-    public static readonly TimeSpan LockPatience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _directory;
     private readonly string _clusterId;
@@ -172,7 +172,7 @@ public sealed partial class FileMembershipTable : IMembershipTable, IDisposable
     public void Dispose() => _alive?.Dispose();
 
     private Task<FileLock> LockAsync() =>
-        FileLock.TakeAsync(Path.Combine(_directory, "membership.lock"), LockPatience, _time);
+        FileLock.TakeAsync(Path.Combine(_directory, "membership.lock"), LockTimeout, _time);
 
     private MembershipTableContent Read()
     {

@@ -3,7 +3,7 @@ namespace GrainDb.Silo.Clustering;
 /// <summary>
 /// Lets silos that start or stop together write their status one after the other. This only saves time. Without it, one
 /// of two concurrent writes fails, and Orleans repeats it after 2 to 4 seconds. So a silo that does not get its turn
-/// within <see cref="Patience"/> continues without it.
+/// within <see cref="TurnTimeout"/> continues without it.
 /// </summary>
 internal sealed partial class MembershipTurn(
     string directory,
@@ -13,7 +13,7 @@ internal sealed partial class MembershipTurn(
 ) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Longer than a few other silos need for their turns.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(3);
 
     private FileLock? _turn;
 
@@ -48,7 +48,7 @@ internal sealed partial class MembershipTurn(
             return; // it writes nothing, and must not wait for a silo that hangs in its turn
         try
         {
-            _turn ??= await FileLock.TakeAsync(Path.Combine(directory, "turn.lock"), Patience, time);
+            _turn ??= await FileLock.TakeAsync(Path.Combine(directory, "turn.lock"), TurnTimeout, time);
         }
         catch (Exception exception) when (exception is TimeoutException or IOException or UnauthorizedAccessException)
         {

@@ -159,7 +159,7 @@ internal sealed partial class OneNodePerName(
     [LoggerMessage(
         EventId = 9005,
         Level = LogLevel.Warning,
-        Message = "Declares a second node with the name {Node} at {Silo} dead, because this one is running"
+        Message = "declared {Silo} dead: it uses this node's name, {Node}"
     )]
     private partial void LogSecond(string node, SiloAddress silo);
 }

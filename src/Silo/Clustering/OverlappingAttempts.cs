@@ -9,7 +9,7 @@ internal static class OverlappingAttempts
     public static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(250);
 
     /// <summary>After this time an attempt is cancelled. Enough for a slow link and a busy machine.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Returns when an attempt has returned true. An exception of an attempt ends all, unless its time was up.
@@ -38,8 +38,8 @@ internal static class OverlappingAttempts
 
         async Task RunAsync(CancellationToken allOver)
         {
-            using var patience = new CancellationTokenSource(Patience, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(allOver, patience.Token);
+            using var timeout = new CancellationTokenSource(AttemptTimeout, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(allOver, timeout.Token);
             try
             {
                 if (await attempt(either.Token))

@@ -83,7 +83,7 @@ internal sealed partial class RejoinGate(
                 Tell(awaited, exception.WithCauses());
             else if (
                 !givenUp.IsCancellationRequested
-                && time.GetElapsedTime(began) > OverlappingAttempts.Patience - OverlappingAttempts.Pace
+                && time.GetElapsedTime(began) > OverlappingAttempts.AttemptTimeout - OverlappingAttempts.Pace
             )
                 Tell(awaited, "no answer");
             return false;

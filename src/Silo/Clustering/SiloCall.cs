@@ -19,28 +19,28 @@ internal enum SiloAnswer
     Gone,
 }
 
-/// <summary>Finds out which silo listens at an address: connects and reads its greeting.</summary>
-internal sealed class SiloCall(Serializer<SiloGreeting> greetings)
+/// <summary>Finds out which silo listens at an address: connects and reads its handshake.</summary>
+internal sealed class SiloCall(Serializer<SiloHandshake> handshakes)
 {
-    private const int MaxGreetingBytes = 1024; // the same limit as in Orleans
+    private const int MaxHandshakeBytes = 1024; // the same limit as in Orleans
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
 
     public async Task<SiloAnswer> AskAsync(SiloAddress silo)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(CallTimeout);
         using var socket = new Socket(silo.Endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(silo.Endpoint, patience.Token);
+            await socket.ConnectAsync(silo.Endpoint, timeout.Token);
             await using var stream = new NetworkStream(socket);
             var length = new byte[sizeof(int)];
-            await stream.ReadExactlyAsync(length, patience.Token);
-            if (BinaryPrimitives.ReadInt32LittleEndian(length) is var size && size is <= 0 or > MaxGreetingBytes)
+            await stream.ReadExactlyAsync(length, timeout.Token);
+            if (BinaryPrimitives.ReadInt32LittleEndian(length) is var size && size is <= 0 or > MaxHandshakeBytes)
                 return SiloAnswer.Silence;
-            var greeting = new byte[size];
-            await stream.ReadExactlyAsync(greeting, patience.Token);
-            return greetings.Deserialize(greeting)?.Silo is not { } found ? SiloAnswer.Silence
+            var handshake = new byte[size];
+            await stream.ReadExactlyAsync(handshake, timeout.Token);
+            return handshakes.Deserialize(handshake)?.Silo is not { } found ? SiloAnswer.Silence
                 : found.Equals(silo) ? SiloAnswer.Itself
                 : SiloAnswer.Gone;
         }

@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Health;
 public sealed class NodeReadiness
 {
     /// <summary>A node that does not answer within this time is not ready.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>For a question that a node must pass on to all others.</summary>
     private static readonly TimeSpan ClusterTimeout = TimeSpan.FromSeconds(10);
@@ -70,7 +70,7 @@ public sealed class NodeReadiness
         {
             if (_draining)
                 return "shutting down";
-            if (await AskAsync(services, ask, Patience, cancellationToken) is { } reason)
+            if (await AskAsync(services, ask, AnswerTimeout, cancellationToken) is { } reason)
                 return nodes.Length == 1 ? reason : $"{name}: {reason}";
         }
 
@@ -84,11 +84,11 @@ public sealed class NodeReadiness
         CancellationToken cancellationToken
     )
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(timeout);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
         try
         {
-            return await ask(services.GetRequiredService<IClusterView>(), patience.Token).WaitAsync(patience.Token);
+            return await ask(services.GetRequiredService<IClusterView>(), limit.Token).WaitAsync(limit.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -15,7 +15,7 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
     /// <summary>
     /// Longest wait for connections to end. Those that remain have long requests, for which Kestrel waits.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(20);
 
@@ -76,7 +76,7 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
         var last = (Open: -1, Begun: -1);
         for (
             var quiet = 0;
-            quiet < (last.Open == 0 ? EmptyRounds : QuietRounds) && time.GetElapsedTime(started) < Patience;
+            quiet < (last.Open == 0 ? EmptyRounds : QuietRounds) && time.GetElapsedTime(started) < CloseTimeout;
 
         )
         {

@@ -24,7 +24,7 @@ public static class HttpHosting
     private const long MaxReadBufferBytes = 1 << 20;
 
     private static readonly TimeSpan KeepAlive = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan HeaderPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Adds the server, which belongs to the process.</summary>
     public static void AddHttpServer(
@@ -133,7 +133,7 @@ public static class HttpHosting
         kestrel.Limits.MaxConcurrentConnections = MaxConnections;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.KeepAliveTimeout = KeepAlive;
-        kestrel.Limits.RequestHeadersTimeout = HeaderPatience;
+        kestrel.Limits.RequestHeadersTimeout = HeaderTimeout;
         if (binding.Address is { } address)
             // Not in ConfigureEndpointDefaults, which would replace that of the API.
             kestrel.Listen(address, binding.Port, ConfigureEndpoint);

@@ -18,7 +18,7 @@ namespace GrainDb.Silo.Hosting;
 public sealed class ListenSocket
 {
     /// <summary>Longest wait for the server to accept connections.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Time between two checks of the queue.</summary>
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(10);
@@ -59,7 +59,7 @@ public sealed class ListenSocket
             if (OperatingSystem.IsLinux())
                 IgnoreNewConnections();
             var started = time.GetTimestamp();
-            for (var empty = 0; empty < EmptyRounds && time.GetElapsedTime(started) < Patience; )
+            for (var empty = 0; empty < EmptyRounds && time.GetElapsedTime(started) < AcceptTimeout; )
             {
                 await Task.Delay(Round, time);
                 empty = _socket.Poll(0, SelectMode.SelectRead) ? 0 : empty + 1;

@@ -85,7 +85,7 @@ public sealed class Server : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(shutdown);
         Prepare();
         if (_options is SingleNodeOptions { Membership: var membership })
-            await MembershipServer.PrepareAsync(membership, MembershipServer.Patience);
+            await MembershipServer.PrepareAsync(membership, MembershipServer.CheckTimeout);
         await _errors.WriteLineAsync(_options.Values.Describe());
         if (
             _options is SingleNodeOptions { InsecureNetwork: { } network } open

@@ -91,7 +91,7 @@ internal sealed class SurplusNodes(EmbeddedOptions options, TextWriter errors, T
                             or Interfaces.Errors.ErrorCode.OutcomeUnknown
                 )
             {
-                // The meta range has no leader now.
+                // The catalog has no leader now.
             }
         }
 

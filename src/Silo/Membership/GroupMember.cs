@@ -27,7 +27,7 @@ internal sealed class GroupMember : IAsyncDisposable
 
     private static readonly TimeSpan TickInterval = ReplicationOptions.Default.HeartbeatInterval;
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan JoinRound = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _ending = new();
@@ -82,9 +82,9 @@ internal sealed class GroupMember : IAsyncDisposable
         _transport = new GroupTransport(_client, _addresses);
         _port = new ClusterPort(Trust, () => _certificate, ShutOut, logging);
         Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, time, _logger);
-        Link = new LeaderLink(Greet, options.Join, _addresses, ShutOut, _client, _seedClient, time, _logger);
+        Link = new LeaderLink(NewHeartbeat, options.Join, _addresses, ShutOut, _client, _seedClient, time, _logger);
         Regions = new OtherRegions(
-            Greet,
+            NewHeartbeat,
             options.Join,
             _addresses,
             _client,
@@ -109,7 +109,7 @@ internal sealed class GroupMember : IAsyncDisposable
 
     public ShutOutNodes ShutOut { get; } = new();
 
-    /// <summary>The silo for which greetings vouch; null while none runs.</summary>
+    /// <summary>The silo for which heartbeats vouch; null while none runs.</summary>
     public string? Silo { get; set; }
 
     /// <summary>
@@ -212,7 +212,7 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <summary>A node that was just removed first lets another one take its vote. It may be the only voter.</summary>
     public async ValueTask DisposeAsync()
     {
-        var budget = new TimeBudget(_time, LeaderPatience / 2);
+        var budget = new TimeBudget(_time, LeaderTimeout / 2);
         while (StateOf(Self.Node) == NodeState.Removed && Replica.Leader is not null && !budget.IsOver)
             await budget.TryPauseAsync(TickInterval / 4);
         await _ending.CancelAsync();
@@ -233,7 +233,7 @@ internal sealed class GroupMember : IAsyncDisposable
         var authority = Directory.Authority;
         _port.MapOpen(Calls.Authority, _ => Task.FromResult(authority));
         _port.MapOpen(Calls.Join, ForwardJoinAsync);
-        _port.Map(Calls.Greet, AnswerAsync);
+        _port.Map(Calls.Heartbeat, AnswerAsync);
         _port.Map(Calls.Admit, order => PassOnAsync(Calls.Certify, order with { Token = order.Token ?? "" }));
         _port.Map(Calls.Claim, claim => PassOnAsync(Calls.Found, claim));
         _port.MapLinks(() => Regions.Listener);
@@ -286,13 +286,23 @@ internal sealed class GroupMember : IAsyncDisposable
         )
             return;
         if (
-            (await _client.TryAsync(before.Address, Calls.Greet, Greet() with { Addresses = null }, Stopping))
+            (
+                await _client.TryAsync(
+                    before.Address,
+                    Calls.Heartbeat,
+                    NewHeartbeat() with
+                    {
+                        Addresses = null,
+                    },
+                    Stopping
+                )
+            )
                 .Answer
                 ?.Sender
                 is { } other
             && other.Node == Self.Node
         )
-            throw new StartRefusedException(Roll.NameInUse(other).Reason);
+            throw new StartRefusedException(MemberLiveness.NameInUse(other).Reason);
     }
 
     /// <summary>
@@ -303,7 +313,7 @@ internal sealed class GroupMember : IAsyncDisposable
     {
         order = order with { Token = order.Token ?? "" };
         var answer = await WithinAsync(_joins, () =>
-            Link.AskAsync(Calls.Certify, order, LeaderPatience, CancellationToken.None)
+            Link.AskAsync(Calls.Certify, order, LeaderTimeout, CancellationToken.None)
         );
 
         // A region that does not answer must not hold up those who have a token of this one.
@@ -324,7 +334,7 @@ internal sealed class GroupMember : IAsyncDisposable
         }
     }
 
-    private Greeting Greet() =>
+    private Heartbeat NewHeartbeat() =>
         new(
             Self,
             Replica.Value?.Replica.Id,
@@ -339,20 +349,20 @@ internal sealed class GroupMember : IAsyncDisposable
     /// A node of another region only exchanges addresses. It gets no vote here, and does not take this node for its
     /// leader.
     /// </summary>
-    private async Task<GreetingAnswer?> AnswerAsync(Greeting greeting)
+    private async Task<HeartbeatAnswer?> AnswerAsync(Heartbeat heartbeat)
     {
-        if (greeting.Addresses is { } known)
+        if (heartbeat.Addresses is { } known)
             _addresses.Merge(known);
         var version =
-            Replica.Leader is { } leader && !_addresses.IsFar(greeting.Sender.Region)
-                ? await leader.HearAsync(greeting)
+            Replica.Leader is { } leader && !_addresses.IsRemote(heartbeat.Sender.Region)
+                ? await leader.HearAsync(heartbeat)
                 : null;
         var shutOut = version is null ? null : Replica.Leader?.ShutOut;
-        return new GreetingAnswer(
+        return new HeartbeatAnswer(
             Self,
             version,
-            greeting.Digest == _addresses.Digest ? null : _addresses.Entries,
-            shutOut is null || ShutOutNodes.DigestOf(shutOut) == greeting.ShutOutDigest ? null : shutOut
+            heartbeat.Digest == _addresses.Digest ? null : _addresses.Entries,
+            shutOut is null || ShutOutNodes.DigestOf(shutOut) == heartbeat.ShutOutDigest ? null : shutOut
         );
     }
 
@@ -399,7 +409,7 @@ internal sealed class GroupMember : IAsyncDisposable
             _options.CertificateHosts,
             Token: null
         );
-        var answer = await Link.AskAsync(Calls.Certify, order, LeaderPatience, cancellationToken);
+        var answer = await Link.AskAsync(Calls.Certify, order, LeaderTimeout, cancellationToken);
         try
         {
             if (answer?.Certificate is not { } certificate)

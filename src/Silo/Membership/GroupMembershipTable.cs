@@ -5,8 +5,8 @@ namespace GrainDb.Silo.Membership;
 
 /// <summary>
 /// Orleans' membership table, kept by the membership group. This is one silo's client of the group's leader, whose
-/// <c>Roll</c> has the rules. A refusal is <c>false</c> and never an exception, because Orleans keeps a vote that threw
-/// and casts it later.
+/// <c>MemberLiveness</c> has the rules. A refusal is <c>false</c> and never an exception, because Orleans keeps a vote
+/// that threw and casts it later.
 /// </summary>
 /// <param name="member">The process.</param>
 /// <param name="self">The silo.</param>
@@ -33,7 +33,7 @@ internal sealed class GroupMembershipTable(
     /// <summary>
     /// Long enough for an election of the group. A silo that stops has no time for one that cannot succeed.
     /// </summary>
-    private TimeSpan Patience =>
+    private TimeSpan CallTimeout =>
         member.Stopping.IsCancellationRequested ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(3);
 
     /// <summary>The silo gets its row just before Orleans first reads the table.</summary>
@@ -53,7 +53,7 @@ internal sealed class GroupMembershipTable(
         var name = new NameWait(time);
         member.Silo = _silo;
         while (
-            await member.Link.AskAsync(Calls.Enter, entrance, Patience, cancellationToken) is var verdict
+            await member.Link.AskAsync(Calls.Enter, entrance, CallTimeout, cancellationToken) is var verdict
             && (verdict is null || !name.IsDone(verdict))
         )
         {
@@ -79,7 +79,7 @@ internal sealed class GroupMembershipTable(
             && await member.Link.AskAsync(
                 Calls.ReadTable,
                 new TableRead(_silo, WantsTurn: isStopping),
-                Patience,
+                CallTimeout,
                 _disposed.Token
             )
                 is { } answer
@@ -120,7 +120,7 @@ internal sealed class GroupMembershipTable(
     public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion)
     {
         var write = new RowWrite(_silo, entry.ToRow(), etag, tableVersion.VersionEtag);
-        if (!_isAlone && await member.Link.AskAsync(Calls.WriteRow, write, Patience, _disposed.Token) is { } verdict)
+        if (!_isAlone && await member.Link.AskAsync(Calls.WriteRow, write, CallTimeout, _disposed.Token) is { } verdict)
             return verdict.Kind == VerdictKind.Done;
         if (write.Row.Silo != write.By)
             return false; // a vote that nobody took. The silo votes again if its probes go on failing
@@ -130,7 +130,7 @@ internal sealed class GroupMembershipTable(
         return true;
     }
 
-    /// <summary>Greetings are the heartbeats.</summary>
+    /// <summary>Heartbeats are the heartbeats.</summary>
     public Task UpdateIAmAlive(MembershipEntry entry) => Task.CompletedTask;
 
     /// <summary>The leader drops old dead rows by itself.</summary>

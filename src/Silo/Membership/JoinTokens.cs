@@ -9,7 +9,7 @@ namespace GrainDb.Silo.Membership;
 /// <summary>Join tokens for the HTTP API. The group's value has their hashes.</summary>
 internal sealed class JoinTokens(GroupMember member, TimeProvider time) : IJoinTokens
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(4);
 
     public async Task<(JoinTokenInfo Info, string Token)> CreateAsync(
         string name,
@@ -44,7 +44,7 @@ internal sealed class JoinTokens(GroupMember member, TimeProvider time) : IJoinT
     private async Task<JoinTokenInfo[]> ChangeAsync(TokenChange change, CancellationToken cancellationToken)
     {
         const string Silent = "the leader of the membership group does not answer";
-        return await member.Link.AskAsync(Calls.Tokens, change, Patience, cancellationToken)
+        return await member.Link.AskAsync(Calls.Tokens, change, CallTimeout, cancellationToken)
             ?? throw new GrainDbException(
                 change is (null, null)
                     ? Failure.NotApplied(ErrorCode.Unavailable, Silent)

@@ -7,11 +7,11 @@ using GrainDb.Silo.Membership.Wire;
 namespace GrainDb.Silo.Membership;
 
 /// <summary>
-/// A node's way to the leader of the membership group, which may be the node itself. The node greets the leader without
-/// pause: that is its heartbeat, and the answer tells it at once when the table changes. While it has no leader, it
-/// greets all nodes of its region and all addresses of <c>--join</c>.
+/// A node's way to the leader of the membership group, which may be the node itself. The node sends heartbeats to the
+/// leader without pause: that is its heartbeat, and the answer tells it at once when the table changes. While it has no
+/// leader, it sends heartbeats to all nodes of its region and all addresses of <c>--join</c>.
 /// </summary>
-/// <param name="greet">Makes a greeting for an answer at once, with the address book.</param>
+/// <param name="newHeartbeat">Makes a heartbeat for an answer at once, with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
 /// <param name="addresses">Takes what others know.</param>
 /// <param name="shutOut">Takes the removed nodes that the leader names.</param>
@@ -22,7 +22,7 @@ namespace GrainDb.Silo.Membership;
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
 internal sealed class LeaderLink(
-    Func<Greeting> greet,
+    Func<Heartbeat> newHeartbeat,
     IReadOnlyList<string> seeds,
     AddressBook addresses,
     ShutOutNodes shutOut,
@@ -38,7 +38,7 @@ internal sealed class LeaderLink(
     private static readonly TimeSpan ComplaintInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A leader answers a greeting within half a second. After twice as long a voter need not hold back its campaign.
+    /// A leader answers a heartbeat within half a second. After twice as long a voter need not hold back its campaign.
     /// </summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
@@ -55,7 +55,9 @@ internal sealed class LeaderLink(
     /// <summary>Whether this node has no leader, and another one refuses it because it was removed.</summary>
     public bool IsShutOut => _leader is null && _problems.Any(problem => problem.Value == ClusterClient.ShutOut);
 
-    /// <summary>Ends only with the process. Without greetings every silo of this node would be declared dead.</summary>
+    /// <summary>
+    /// Ends only with the process. Without heartbeats every silo of this node would be declared dead.
+    /// </summary>
     public async Task RunAsync(CancellationToken stopping)
     {
         string? announced = null;
@@ -70,7 +72,7 @@ internal sealed class LeaderLink(
                 for (
                     var found = leader;
                     found is not null;
-                    found = await GreetAsync(client, found.Address, found, stopping)
+                    found = await HeartbeatAsync(client, found.Address, found, stopping)
                 )
                 {
                     _leader = found with { Lost = lost.Token };
@@ -79,7 +81,7 @@ internal sealed class LeaderLink(
             }
             catch (Exception exception) when (!stopping.IsCancellationRequested)
             {
-                MembershipLog.GreetingFailed(logger, exception);
+                MembershipLog.HeartbeatFailed(logger, exception);
                 await Task.Delay(SearchInterval, time, stopping);
             }
 
@@ -93,12 +95,12 @@ internal sealed class LeaderLink(
     public async Task<TAnswer?> AskAsync<TRequest, TAnswer>(
         Call<TRequest, TAnswer> call,
         TRequest request,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
         where TAnswer : class
     {
-        var budget = new TimeBudget(time, patience);
+        var budget = new TimeBudget(time, timeout);
         do
         {
             if (
@@ -113,7 +115,7 @@ internal sealed class LeaderLink(
         return null;
     }
 
-    /// <summary>A silent address does not delay the greetings to others.</summary>
+    /// <summary>A silent address does not delay the heartbeats to others.</summary>
     private async Task<Found> SearchAsync(CancellationToken stopping)
     {
         var asking = new Dictionary<(ClusterClient By, string Address), Task<Found?>>();
@@ -127,7 +129,7 @@ internal sealed class LeaderLink(
                     .Concat(seeds.Select(seed => (addresses.BoundAt(seed).Count > 0 ? anyNode : client, seed)))
                     .Where(way => !asking.ContainsKey(way))
             )
-                asking.Add((by, address), GreetAsync(by, address, null, stopping));
+                asking.Add((by, address), HeartbeatAsync(by, address, null, stopping));
             var pause = Task.Delay(SearchInterval, time, stopping);
             while (asking.Count > 0 && await Task.WhenAny([pause, .. asking.Values]) != pause)
             {
@@ -155,23 +157,24 @@ internal sealed class LeaderLink(
     }
 
     /// <param name="by">The way.</param>
-    /// <param name="address">Whom to greet.</param>
+    /// <param name="address">The receiver.</param>
     /// <param name="last">Its last answer as the leader; null during a search.</param>
     /// <param name="stopping">The process ends.</param>
     /// <returns>Null unless the leader has answered.</returns>
-    private async Task<Found?> GreetAsync(ClusterClient by, string address, Found? last, CancellationToken stopping)
+    private async Task<Found?> HeartbeatAsync(ClusterClient by, string address, Found? last, CancellationToken stopping)
     {
-        var greeting = greet();
+        var heartbeat = newHeartbeat();
         if (last is not null)
-            greeting = greeting with
+            heartbeat = heartbeat with
             {
                 KnownVersion = last.Version,
-                Addresses = last.HasSameAddresses ? null : greeting.Addresses,
+                Addresses = last.HasSameAddresses ? null : heartbeat.Addresses,
             };
-        var (answer, problem) = await by.TryAsync(address, Calls.Greet, greeting, stopping);
+        var (answer, problem) = await by.TryAsync(address, Calls.Heartbeat, heartbeat, stopping);
         _problems[address] =
             answer is null ? problem
-            : addresses.IsFar(answer.Sender.Region) ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
+            : addresses.IsRemote(answer.Sender.Region)
+                ? $"node {answer.Sender.Node} is in region {answer.Sender.Region}"
             : $"node {answer.Sender.Node} answers";
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
@@ -190,7 +193,7 @@ internal sealed class LeaderLink(
 
     private sealed record Found(string Node, string Address, int Version, bool HasSameAddresses, long At)
     {
-        /// <summary>Cancelled when a greeting to this leader has failed.</summary>
+        /// <summary>Cancelled when a heartbeat to this leader has failed.</summary>
         public CancellationToken Lost { get; init; }
     }
 }

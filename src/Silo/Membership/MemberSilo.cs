@@ -20,7 +20,7 @@ internal static class MemberSilo
     private const string Nobody = "(the first node)";
 
     /// <summary>
-    /// An older catalog may lack nodes that have joined since, and through which alone the meta range can be reached.
+    /// An older catalog may lack nodes that have joined since, and through which alone the catalog can be reached.
     /// </summary>
     private static readonly TimeSpan CurrentFor = TimeSpan.FromSeconds(10);
 

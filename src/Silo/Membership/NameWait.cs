@@ -10,7 +10,7 @@ namespace GrainDb.Silo.Membership;
 /// </summary>
 internal sealed class NameWait(TimeProvider time)
 {
-    private static readonly TimeSpan Patience = Roll.Recently * 4;
+    private static readonly TimeSpan WaitTimeout = MemberLiveness.Recently * 4;
 
     private long? _inUseSince;
 
@@ -19,7 +19,10 @@ internal sealed class NameWait(TimeProvider time)
     public bool IsDone(Verdict verdict)
     {
         _inUseSince = verdict.Kind == VerdictKind.NameInUse ? _inUseSince ?? time.GetTimestamp() : null;
-        if (verdict.Kind == VerdictKind.Refused || (_inUseSince is { } since && time.GetElapsedTime(since) > Patience))
+        if (
+            verdict.Kind == VerdictKind.Refused
+            || (_inUseSince is { } since && time.GetElapsedTime(since) > WaitTimeout)
+        )
             throw new StartRefusedException(verdict.Reason);
         return verdict.Kind == VerdictKind.Done;
     }

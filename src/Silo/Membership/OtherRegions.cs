@@ -9,14 +9,14 @@ namespace GrainDb.Silo.Membership;
 /// This node's dealings with the nodes of other regions: it exchanges address books with them, asks them about tokens,
 /// and opens links to their cluster ports. Nothing in the node's own group waits for any of this.
 /// </summary>
-/// <param name="greet">Makes a greeting with the address book.</param>
+/// <param name="newHeartbeat">Makes a heartbeat with the address book.</param>
 /// <param name="seeds">The addresses of <c>--join</c>.</param>
 /// <param name="addresses">The nodes of all regions.</param>
 /// <param name="client">The network.</param>
 /// <param name="open">Opens a link.</param>
 /// <param name="time">The clock.</param>
 internal sealed class OtherRegions(
-    Func<Greeting> greet,
+    Func<Heartbeat> newHeartbeat,
     IReadOnlyList<string> seeds,
     AddressBook addresses,
     ClusterClient client,
@@ -62,7 +62,7 @@ internal sealed class OtherRegions(
     {
         NodeAddress[] far =
         [
-            .. addresses.Entries.Where(entry => addresses.IsFar(entry.Region) && !isStranger(entry.Node)),
+            .. addresses.Entries.Where(entry => addresses.IsRemote(entry.Region) && !isStranger(entry.Node)),
         ];
         if (!far.SequenceEqual(_far))
             (_far, _nodes) = (
@@ -126,15 +126,23 @@ internal sealed class OtherRegions(
     /// <returns>The digest of the book that the other node has got; null if it did not answer.</returns>
     private async Task<long?> ExchangeAsync(string address, CancellationToken ending)
     {
-        var greeting = greet();
-        var (answer, _) = await client.TryAsync(address, Calls.GreetFar, greeting with { Addresses = null }, ending);
+        var heartbeat = newHeartbeat();
+        var (answer, _) = await client.TryAsync(
+            address,
+            Calls.HeartbeatToRegion,
+            heartbeat with
+            {
+                Addresses = null,
+            },
+            ending
+        );
         if (answer?.Addresses is { } theirs)
         {
             addresses.Merge(theirs);
-            (answer, _) = await client.TryAsync(address, Calls.GreetFar, greeting = greet(), ending);
+            (answer, _) = await client.TryAsync(address, Calls.HeartbeatToRegion, heartbeat = newHeartbeat(), ending);
         }
 
-        return answer is null ? null : greeting.Digest;
+        return answer is null ? null : heartbeat.Digest;
     }
 
     /// <summary>A silo that was given up may end its listening after its successor has begun.</summary>

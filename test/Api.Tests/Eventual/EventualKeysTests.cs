@@ -310,7 +310,7 @@ public sealed class EventualKeysTests : IAsyncLifetime
     public async Task A_keyspace_that_cannot_be_found_out_is_unavailable_and_nothing_is_done()
     {
         _server.Directory.NextException = new GrainDbException(
-            Failure.NotApplied(ErrorCode.Unavailable, "the meta range did not answer")
+            Failure.NotApplied(ErrorCode.Unavailable, "the catalog did not answer")
         );
         await Problems.AssertIsAsync(await PutAsync("/v1/kv/cache/k", "a"), ErrorCode.Unavailable);
         await Problems.AssertIsAsync(await GetAsync("/v1/kv/unknown/k"), ErrorCode.KeyspaceNotFound);

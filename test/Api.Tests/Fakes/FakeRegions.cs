@@ -8,7 +8,7 @@ internal sealed class FakeRegions : IRegions
 {
     public Task<IReadOnlyList<RegionStatus>> GetRegionsAsync(CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<RegionStatus>>([
-            new("eu", [new("eu1", Live: false)], IsWitness: false, IsOwn: false, "it has the meta range", []),
+            new("eu", [new("eu1", Live: false)], IsWitness: false, IsOwn: false, "it has the catalog", []),
             new(
                 "us",
                 [new("us1", Live: true)],

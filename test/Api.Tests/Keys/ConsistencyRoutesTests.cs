@@ -316,12 +316,12 @@ public sealed class ConsistencyRoutesTests : IAsyncLifetime
     {
         await PutAsync();
         _server.Cluster.NextException = new GrainDbException(
-            Failure.NotApplied(ErrorCode.Unavailable, "the meta range cannot be read")
+            Failure.NotApplied(ErrorCode.Unavailable, "the catalog cannot be read")
         );
         var explained = await _server.GetJsonAsync("/v1/kv/default/a?explain=true");
         Assert.True(explained.GetProperty("found").GetBoolean());
         Assert.Equal(0, explained.GetProperty("replicas").GetArrayLength());
-        Assert.Equal("the meta range cannot be read", explained.GetProperty("replicasDetail").GetString());
+        Assert.Equal("the catalog cannot be read", explained.GetProperty("replicasDetail").GetString());
 
         _server.Cluster.Gate = new TaskCompletionSource().Task;
         using var late = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a?explain=true", request =>

@@ -13,7 +13,7 @@ public sealed class RegionsRoutesTests
 
         Assert.Equal(
             """{"name":"eu","nodes":[{"name":"eu1","live":false}],"reachable":false,"isWitness":false,"isOwn":false"""
-                + ""","canFailOver":false,"whyNot":"it has the meta range","readers":[]}""",
+                + ""","canFailOver":false,"whyNot":"it has the catalog","readers":[]}""",
             regions[0].GetRawText()
         );
         Assert.Equal(

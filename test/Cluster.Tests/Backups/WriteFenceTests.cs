@@ -116,7 +116,7 @@ public sealed class WriteFenceTests : IAsyncLifetime
             ).Failure;
 
     /// <summary>
-    /// Restores everything, and holds the first write of the meta range after a view while something else happens.
+    /// Restores everything, and holds the first write of the catalog after a view while something else happens.
     /// </summary>
     /// <returns>The error of the job.</returns>
     private async Task<string?> RestoreHeldAsync(Func<MetaSnapshot, bool> after, Func<Task> meanwhile)

@@ -137,7 +137,7 @@ public sealed class WrongClockTests : IAsyncLifetime
             )
         );
 
-    /// <summary>Whatever its clock shows, a node is not ready while the meta range answers late.</summary>
+    /// <summary>Whatever its clock shows, a node is not ready while the catalog answers late.</summary>
     private Task AssertClockLetsServeAsync(int node)
     {
         Assert.Null(_cluster.Service<ClockWatch>(node).WhyNotReady);

@@ -96,7 +96,7 @@ public sealed class EventualKeysTests : IAsyncLifetime
             (await new EventualClient(_cluster, "default").PutAsync(0, "k", "v")).Failure!.Code
         );
 
-        // Only the meta range can tell that there is no such keyspace. While it answers late, the request is
+        // Only the catalog can tell that there is no such keyspace. While it answers late, the request is
         // unavailable.
         Failure? missing = null;
         await _cluster.UntilAsync(async () =>

@@ -50,7 +50,7 @@ internal static class EventualKeyspaces
             }
             catch (GrainDbException)
             {
-                return false; // the meta range has no leader for a moment
+                return false; // the catalog has no leader for a moment
             }
         });
         return ranges;

@@ -29,7 +29,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
             new StorageOptions(),
             _network,
             buriesFast: true,
-            (_, services) => services.AddSingleton<ILogger<EventualCare>>(_repairs)
+            (_, services) => services.AddSingleton<ILogger<AntiEntropy>>(_repairs)
         );
 
     public async ValueTask DisposeAsync()
@@ -233,7 +233,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
     /// Bytes that comparisons of this cluster moved, by its log. The metric also counts the other clusters of the
     /// process, whose nodes have the same names.
     /// </summary>
-    private sealed class RepairBytes : ILogger<EventualCare>
+    private sealed class RepairBytes : ILogger<AntiEntropy>
     {
         private const int Compared = 2106;
 

@@ -51,7 +51,7 @@ public sealed class UpkeepTests : IDisposable
     }
 
     /// <summary>
-    /// The meta range goes back to the node that was started again, and is led by nobody for a moment.
+    /// The catalog goes back to the node that was started again, and is led by nobody for a moment.
     /// </summary>
     private static async Task<KeyspaceDescriptor?> FindCacheAsync(GrainDbCluster cluster)
     {

@@ -42,11 +42,11 @@ public sealed class DiskRoomTests : IDisposable
 
         _disk.ReportedFreeBytes = 499;
         _room.Measure();
-        Assert.NotNull(_room.WhyFull);
+        Assert.NotNull(_room.FullReason);
 
         _room.Release(First);
         _room.Measure();
-        Assert.Null(_room.WhyFull);
+        Assert.Null(_room.FullReason);
     }
 
     [Fact]

@@ -456,7 +456,7 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     private static Timestamp At(Timestamp asOf) => asOf.IsZero ? Now : asOf;
 }
 
-/// <summary>The meta range's rows in memory.</summary>
+/// <summary>The catalog's rows in memory.</summary>
 internal sealed class FakeMetaLeader : SilentRange
 {
     private readonly SortedDictionary<string, ReadOnlyMemory<byte>> _rows = new(StringComparer.Ordinal);

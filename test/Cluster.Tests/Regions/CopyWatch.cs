@@ -34,7 +34,7 @@ internal sealed class CopyWatch(IReadOnlyList<ClusterNode> nodes, string keyspac
         {
             var ranges = node.Services.GetRequiredService<NodeStorage>().Replicas.Keys.Select(id => new RangeId(id));
             var view = ForcedFailoverTests.ViewOf(node);
-            foreach (var range in ranges.Where(id => (view.FindHeir(id)?.Keyspace ?? keyspace) == keyspace))
+            foreach (var range in ranges.Where(id => (view.FindSuccessor(id)?.Keyspace ?? keyspace) == keyspace))
                 found.AddRange((await ReadAsync(node, range)).Select(key => (key, node.Region)));
         }
 

@@ -379,7 +379,7 @@ public sealed class ForcedFailoverTests
         return (id, commit.CommitTimestamp);
     }
 
-    /// <summary>Waits for the meta range's election.</summary>
+    /// <summary>Waits for the catalog's election.</summary>
     internal static async Task<JsonElement> PreviewAsync(GrainDbCluster cluster, ClusterNode us)
     {
         await cluster.UntilAsync(() =>

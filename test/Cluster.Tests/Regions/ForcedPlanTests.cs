@@ -94,7 +94,7 @@ public sealed class ForcedPlanTests
 
         var (view, shop) = (View, View.FindKeyspace("shop")!);
         Assert.Equal([5L, 2L], shop.Ranges.Select(range => range.Id.Value));
-        Assert.Equal(("ap1", 3L), (view.FindHeir(new(1))!.Nodes.Single(), view.FindHeir(new(3))!.Id.Value));
+        Assert.Equal(("ap1", 3L), (view.FindSuccessor(new(1))!.Nodes.Single(), view.FindSuccessor(new(3))!.Id.Value));
         Assert.Equal(["us2", "us3"], view.FindMove(new(5))!.Target.Order(StringComparer.Ordinal));
         Assert.Equal(
             ["us: ap eu", "us: eu"],

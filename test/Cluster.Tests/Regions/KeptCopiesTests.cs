@@ -25,7 +25,7 @@ public sealed class KeptCopiesTests : IAsyncDisposable
     {
         MaxSnapshotBytesPerSecond = 256 << 10,
         MaxAppendBytes = 64 << 10,
-        FillPatience = Hanging.Limit,
+        FillTimeout = Hanging.Limit,
     };
 
     private GrainDbCluster _cluster = null!;

@@ -11,8 +11,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Cluster.Tests.Regions;
 
 /// <summary>
-/// Node us1 has the only replica of a new eventual keyspace, and cannot read the catalog for a while, as when the meta
-/// range changes its leader.
+/// Node us1 has the only replica of a new eventual keyspace, and cannot read the catalog for a while, as when the
+/// catalog changes its leader.
 /// </summary>
 public sealed class LateCatalogTests
 {
@@ -72,7 +72,7 @@ public sealed class LateCatalogTests
         silo.Services.Insert(0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(calls));
     }
 
-    /// <summary>Counts what a node asks of coordinators, and refuses its reads of the meta range.</summary>
+    /// <summary>Counts what a node asks of coordinators, and refuses its reads of the catalog.</summary>
     private sealed class Calls : IOutgoingGrainCallFilter
     {
         private int _writes,

@@ -142,7 +142,11 @@ public sealed class LinkTests
             new Dictionary<string, string>(StringComparer.Ordinal) { ["here"] = "eu", ["there"] = "us" },
             TimeSpan.Zero
         );
-        using var links = ActivatorUtilities.CreateInstance<RegionLinks>(services, network.Of("here"), new FarNodes());
+        using var links = ActivatorUtilities.CreateInstance<RegionLinks>(
+            services,
+            network.Of("here"),
+            new RemoteNodes()
+        );
         var lifecycle = ActivatorUtilities.CreateInstance<SiloLifecycleSubject>(services);
         links.Participate(lifecycle);
         await lifecycle.OnStart(Token);
@@ -174,9 +178,13 @@ public sealed class LinkTests
             new Dictionary<string, string>(StringComparer.Ordinal) { ["early"] = "eu", ["late"] = "us" },
             TimeSpan.Zero
         );
-        var (counted, far) = (new CountedAttempts(network.Of("early")), new FarNodes());
+        var (counted, far) = (new CountedAttempts(network.Of("early")), new RemoteNodes());
         using var early = ActivatorUtilities.CreateInstance<RegionLinks>(services, counted, far);
-        using var late = ActivatorUtilities.CreateInstance<RegionLinks>(services, network.Of("late"), new FarNodes());
+        using var late = ActivatorUtilities.CreateInstance<RegionLinks>(
+            services,
+            network.Of("late"),
+            new RemoteNodes()
+        );
 
         var earlyLife = await StartAsync(early);
         await cluster.UntilAsync(() => Task.FromResult(counted.Attempts >= 3));

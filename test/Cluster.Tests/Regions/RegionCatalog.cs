@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Cluster.Tests.Regions;
 
-/// <summary>The rows of a meta range without a cluster. Ranges arrive at once where a plan sends them.</summary>
+/// <summary>The rows of a catalog without a cluster. Ranges arrive at once where a plan sends them.</summary>
 internal sealed class RegionCatalog
 {
     private readonly Dictionary<string, byte[]> _rows = new(StringComparer.Ordinal);

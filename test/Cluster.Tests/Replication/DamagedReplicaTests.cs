@@ -200,7 +200,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
             && IsReplaced(meta.FindRange(RangeId.Meta)!, lost.Meta)
         );
 
-        // What the rows say is what the logs say, and each node remembers where the meta range is now.
+        // What the rows say is what the logs say, and each node remembers where the catalog is now.
         MetaSnapshot rows = null!;
         await _cluster.UntilAsync(async () => await LookAsync(2) is { } meta && (rows = meta) is not null);
         await range.UntilWholeAsync();
@@ -221,7 +221,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         await range.AssertSameStateAsync(written!.Version, atLeast: 51);
     }
 
-    /// <summary>A new view of the meta range; null while nobody leads it.</summary>
+    /// <summary>A new view of the catalog; null while nobody leads it.</summary>
     private async Task<MetaSnapshot?> LookAsync(int node)
     {
         try

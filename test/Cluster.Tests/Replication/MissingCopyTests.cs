@@ -41,7 +41,7 @@ public sealed class MissingCopyTests
         }
         catch (GrainDbException)
         {
-            return false; // the meta range is electing its leader
+            return false; // the catalog is electing its leader
         }
     }
 }

@@ -73,7 +73,7 @@ public sealed class ReturnedNodesTests
         Task ended;
         Task<IDisposable> next;
         using (var held = await range.HoldLeaderAsync())
-            (ended, next) = (host.HandOverAsync(held.Leader, heir: ""), slot.EnterAsync());
+            (ended, next) = (host.HandOverAsync(held.Leader, transferee: ""), slot.EnterAsync());
         using (await next)
         {
             await ended;

@@ -49,7 +49,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         return range;
     }
 
-    /// <summary>A new view of the meta range; null while it changes its leader, as it may just after a start.</summary>
+    /// <summary>A new view of the catalog; null while it changes its leader, as it may just after a start.</summary>
     private static async Task<MetaSnapshot?> LookAsync(GrainDbCluster cluster)
     {
         try

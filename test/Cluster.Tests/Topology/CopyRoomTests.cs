@@ -93,7 +93,7 @@ public sealed class CopyRoomTests : IDisposable
     [LongFact]
     public async Task A_new_reader_a_readers_split_and_a_successor_wait_for_room()
     {
-        var patient = ReplicationOptions.Default with { ReaderPatience = Hanging.Limit };
+        var patient = ReplicationOptions.Default with { ReaderTimeout = Hanging.Limit };
         await using var cluster = await StartAsync(nodes: 1, readers: "us", silo =>
             silo.Services.AddSingleton(patient)
         );

@@ -80,7 +80,7 @@ public sealed class ReplicaDiskTests
             trio.Pass(1000);
             if (i >= 3)
             {
-                Assert.NotNull(leader.WhyFull);
+                Assert.NotNull(leader.FullReason);
                 Assert.Null(leader.FindCaughtUp());
             }
         }
@@ -89,7 +89,7 @@ public sealed class ReplicaDiskTests
             disk.CapacityBytes = long.MaxValue;
         Assert.Null(Write(trio, leader, "k", "v").Failure);
         trio.Pass(1000);
-        Assert.Null(leader.WhyFull);
+        Assert.Null(leader.FullReason);
         Assert.NotNull(leader.FindCaughtUp());
     }
 

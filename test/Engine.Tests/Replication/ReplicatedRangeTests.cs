@@ -189,7 +189,7 @@ public sealed class ReplicatedRangeTests
         var first = Start(trio, "node1");
         Assert.True(trio.Run(HandOver(first, "node2")));
         Assert.All(trio.Replicas.Values, replica =>
-            Assert.Equal(("node2", false), (replica.Heir, replica.ExpectsLeader))
+            Assert.Equal(("node2", false), (replica.Transferee, replica.ExpectsLeader))
         );
 
         Start(trio, "node3");
@@ -198,7 +198,7 @@ public sealed class ReplicatedRangeTests
         Assert.All(["node1", "node2"], node =>
             Assert.Equal(
                 ("", "node3", true),
-                (trio.Replicas[node].Heir, trio.Replicas[node].LeaderNode, trio.Replicas[node].ExpectsLeader)
+                (trio.Replicas[node].Transferee, trio.Replicas[node].LeaderNode, trio.Replicas[node].ExpectsLeader)
             )
         );
     }

@@ -144,7 +144,7 @@ public sealed class SplittingTests
         Fill("node2");
 
         var upper = Lead(_new, "node1", Upper);
-        _new.Pass((int)_new.Options.FillPatience.TotalMilliseconds + 5_000);
+        _new.Pass((int)_new.Options.FillTimeout.TotalMilliseconds + 5_000);
 
         Assert.False(_new.Replicas["node3"].IsRecovering);
         Assert.True(upper.IsCaughtUp(ReplicaTrio.IdOf("node3").Id));

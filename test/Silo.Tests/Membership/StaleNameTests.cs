@@ -34,7 +34,7 @@ public sealed class StaleNameTests
         var a = await members.StartAsync("a", port: isOldAddressTaken ? port : null);
         await members.StartAsync("c", a, port: port, advertise: "127.0.0.2");
 
-        Assert.Equal("c", await GreetAsync(a, new("c", $"localhost:{port}", 1, Bound: "127.0.0.2")));
+        Assert.Equal("c", await HeartbeatAsync(a, new("c", $"localhost:{port}", 1, Bound: "127.0.0.2")));
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class StaleNameTests
         var port = TestPorts.Take();
         var a = await members.StartAsync("a", port: port);
 
-        Assert.Equal("a", await GreetAsync(a, new("a", $"localhost:{port}", 1, Bound: "127.0.0.2")));
+        Assert.Equal("a", await HeartbeatAsync(a, new("a", $"localhost:{port}", 1, Bound: "127.0.0.2")));
     }
 
     /// <summary>The book expects another node at the address of the seed.</summary>
@@ -63,15 +63,15 @@ public sealed class StaleNameTests
     }
 
     /// <summary>Returns the node that answers. A call has only seconds, so it is repeated.</summary>
-    private static async Task<string> GreetAsync(GroupMember from, NodeAddress to)
+    private static async Task<string> HeartbeatAsync(GroupMember from, NodeAddress to)
     {
         var book = new AddressBook(new("x", "x:1", 1), [to]);
         using var client = ClusterClient.Of(from.Trust, () => from.Certificate, book);
         using var limit = new CancellationTokenSource(Hanging.Limit);
-        var greeting = new Greeting(from.Self, Replica: null, Silo: null, KnownVersion: null, Addresses: null, 0);
+        var heartbeat = new Heartbeat(from.Self, Replica: null, Silo: null, KnownVersion: null, Addresses: null, 0);
         while (true)
         {
-            var (answer, problem) = await client.TryAsync(to.Address, Calls.Greet, greeting, Token);
+            var (answer, problem) = await client.TryAsync(to.Address, Calls.Heartbeat, heartbeat, Token);
             if (answer is not null)
                 return answer.Sender.Node;
             Assert.False(limit.IsCancellationRequested, problem);

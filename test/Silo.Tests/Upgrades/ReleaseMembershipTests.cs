@@ -20,7 +20,7 @@ public sealed class ReleaseMembershipTests
         var servers = new List<ReleaseServer>();
         try
         {
-            // The meta range is in eu. So us1 has only catalog.json, and commits.json for its reader.
+            // The catalog is in eu. So us1 has only catalog.json, and commits.json for its reader.
             var us = Start("us1");
             await us.ReadyAsync();
             await us.AssertAnswersAsync(archive.Answers("alone.jsonl"));

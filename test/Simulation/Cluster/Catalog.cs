@@ -22,7 +22,7 @@ internal sealed record SplitNote(
 }
 
 /// <summary>
-/// Which ranges there are; in the product this is the meta range. It follows what the ranges decided. Nodes and clients
+/// Which ranges there are; in the product this is the catalog. It follows what the ranges decided. Nodes and clients
 /// hear of its changes late, and in any order with everything else.
 /// </summary>
 internal sealed class Catalog

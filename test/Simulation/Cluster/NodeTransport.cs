@@ -57,7 +57,7 @@ internal sealed class NodeTransport(SimulatedCluster cluster, SimulatedProcess p
 
     public void Release(ReplicaDescriptor to, ReleaseNotice notice)
     {
-        if (cluster.Profile.Script == Script.LateRelease)
+        if (cluster.Profile.Scenario == Scenario.LateRelease)
             cluster.HeldReleases.Add(Send);
         else
             cluster.World.Schedule(

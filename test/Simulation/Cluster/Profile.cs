@@ -92,8 +92,8 @@ internal sealed record Profile
 
     public bool HasRegions => RegionDelay > TimeSpan.Zero;
 
-    /// <summary>A course of events instead of chance.</summary>
-    public Script Script { get; init; }
+    /// <summary>A scenario instead of chance.</summary>
+    public Scenario Scenario { get; init; }
 
     public LinkFaults Network { get; init; } = LinkFaults.Good;
 
@@ -164,7 +164,7 @@ internal sealed record Profile
             ConfirmTimeout = TimeSpan.FromMilliseconds(500),
             DrainTimeout = TimeSpan.FromMilliseconds(500),
             RetryPause = TimeSpan.FromMilliseconds(40),
-            FillPatience = TimeSpan.FromSeconds(1),
+            FillTimeout = TimeSpan.FromSeconds(1),
             MaxAppendBytes = 4096,
             MaxWindowBytes = 16 << 10,
             MaxUnappliedBytes = 8 << 10,
@@ -177,20 +177,20 @@ internal sealed record Profile
     {
         if (options.Regions)
             return InRegions(
-                Draw(random, options with { Regions = false, Script = Script.None, Moves = false }),
+                Draw(random, options with { Regions = false, Scenario = Scenario.None, Moves = false }),
                 random
             );
-        switch (options.Script ?? AnyScript(random, options))
+        switch (options.Scenario ?? AnyScenario(random, options))
         {
-            case Script.None:
+            case Scenario.None:
                 break;
-            case Script.LateDecision:
+            case Scenario.LateDecision:
                 return LateDecisions(random);
-            case Script.ClocksApart:
+            case Scenario.ClocksApart:
                 return ClocksApart(random);
-            case Script.GivenUp:
+            case Scenario.GivenUp:
                 return GivenUp(random);
-            case Script.LongCatchUp:
+            case Scenario.LongCatchUp:
                 return LongCatchUp(random);
             case var chosen:
                 return Scripted(chosen, random);
@@ -243,12 +243,12 @@ internal sealed record Profile
     }
 
     /// <summary>
-    /// In a quarter of the runs that follow no course: the same with snapshots that take longer than leases and
+    /// In a quarter of the runs that follow no scenario: the same with snapshots that take longer than leases and
     /// campaigns, and with the checkpoints that make them necessary.
     /// </summary>
     /// <param name="random">Its own, so that the rest of the mixture does not depend on this choice.</param>
     public Profile WithAnyTransfers(Random random) =>
-        Script == Script.None && random.Next(4) == 0
+        Scenario == Scenario.None && random.Next(4) == 0
             ? WithSlowTransfers(512 << random.Next(5), random).WithCheckpoints()
             : this;
 
@@ -280,7 +280,7 @@ internal sealed record Profile
     private static Profile LongCatchUp(Random random) =>
         new Profile
         {
-            Script = Script.LongCatchUp,
+            Scenario = Scenario.LongCatchUp,
             Nodes = 3,
             Duration = TimeSpan.FromSeconds(45),
             Working = TimeSpan.FromSeconds(12),
@@ -321,13 +321,13 @@ internal sealed record Profile
     }
 
     /// <summary>None in most runs. Late decisions take long, so they are rare.</summary>
-    private static Script AnyScript(Random random, RunOptions options)
+    private static Scenario AnyScenario(Random random, RunOptions options)
     {
         if (random.Next(6) != 0)
-            return Script.None;
+            return Scenario.None;
         if (!options.WantsTransactions(random))
-            return (Script)random.Next(1, 1 + (int)Script.OldVoters);
-        return random.Next(4) == 0 ? Script.LateDecision : Script.ClocksApart;
+            return (Scenario)random.Next(1, 1 + (int)Scenario.OldVoters);
+        return random.Next(4) == 0 ? Scenario.LateDecision : Scenario.ClocksApart;
     }
 
     /// <summary>The same with clients that work in transactions, and fewer of the others.</summary>
@@ -357,7 +357,7 @@ internal sealed record Profile
     {
         var profile = new Profile
         {
-            Script = Script.ClocksApart,
+            Scenario = Scenario.ClocksApart,
             Nodes = 6,
             Keys = 1 + random.Next(2),
             ThinkTime = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 3 : 15),
@@ -379,7 +379,7 @@ internal sealed record Profile
     private static Profile GivenUp(Random random) =>
         new()
         {
-            Script = Script.GivenUp,
+            Scenario = Scenario.GivenUp,
             Nodes = 3,
             Clients = 1,
             TransactionClients = 1 + random.Next(2),
@@ -392,13 +392,13 @@ internal sealed record Profile
     public IEnumerable<int> VotersOf(SimulatedRange range) =>
         HasRegions
             ? RegionLayout.VotersOf(range.Number).Take(Voters)
-            : Enumerable.Range(Script == Script.ClocksApart ? range.Number * Voters : range.Number, Voters);
+            : Enumerable.Range(Scenario == Scenario.ClocksApart ? range.Number * Voters : range.Number, Voters);
 
     /// <summary>How wrong a node's wall clock is at first.</summary>
     /// <param name="node">Its place among the nodes.</param>
     /// <param name="random">The node's.</param>
     public TimeSpan WallOffsetOf(int node, Random random) =>
-        WallOffset * (Script == Script.ClocksApart ? (node < Voters ? 1 : -1) : (2 * random.NextDouble()) - 1);
+        WallOffset * (Scenario == Scenario.ClocksApart ? (node < Voters ? 1 : -1) : (2 * random.NextDouble()) - 1);
 
     /// <summary>
     /// Long enough for a decision to be aborted by others; or, in a third, to be forgotten: deadline and retry window.
@@ -407,7 +407,7 @@ internal sealed record Profile
         WithTransactions(
             new Profile
             {
-                Script = Script.LateDecision,
+                Scenario = Scenario.LateDecision,
                 Nodes = 3,
                 Keys = 2,
                 Replication = Fast,
@@ -427,18 +427,18 @@ internal sealed record Profile
             Ranges = 2,
         };
 
-    /// <summary>Three voters on a good network: everything that goes wrong is in the script.</summary>
-    private static Profile Scripted(Script script, Random random) =>
+    /// <summary>Three voters on a good network: everything that goes wrong is in the scenario.</summary>
+    private static Profile Scripted(Scenario scenario, Random random) =>
         new()
         {
-            Script = script,
-            Nodes = script == Script.OldVoters ? 4 : 3,
+            Scenario = scenario,
+            Nodes = scenario == Scenario.OldVoters ? 4 : 3,
             Clients = 4,
             Keys = 1 + random.Next(2),
-            ReadShare = script == Script.Transfers ? 0.9 : 0.5,
+            ReadShare = scenario == Scenario.Transfers ? 0.9 : 0.5,
             ThinkTime = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 3 : 15),
             WallOffset = random.Next(2) == 0 ? MaxClockOffset / 2 : TimeSpan.Zero,
-            Replication = Fast with { MaxAppendBytes = script == Script.SourceMovesOn ? 4096 : 100 },
+            Replication = Fast with { MaxAppendBytes = scenario == Scenario.SourceMovesOn ? 4096 : 100 },
         };
 
     /// <summary>Kinds of trouble that are worth having together, beside the mixture of all.</summary>

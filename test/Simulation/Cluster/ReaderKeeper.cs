@@ -6,7 +6,7 @@ namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
 /// Gives each range a reader in every region without a voter, and replaces readers that are lost. Its lists stand for
-/// the rows of the meta range: leaders hear of them late, also leaders that were deposed. Nodes save their commit hints
+/// the rows of the catalog: leaders hear of them late, also leaders that were deposed. Nodes save their commit hints
 /// now and then.
 /// </summary>
 internal sealed class ReaderKeeper

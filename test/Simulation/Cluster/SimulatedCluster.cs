@@ -68,7 +68,7 @@ internal sealed class SimulatedCluster
 
     public History History { get; } = new();
 
-    /// <summary>What leaders said when they stopped, on its way until a script lets it arrive.</summary>
+    /// <summary>What leaders said when they stopped, on its way until a scenario lets it arrive.</summary>
     public List<Action> HeldReleases { get; } = [];
 
     public TransactionRecorder Recorder { get; } = new();
@@ -104,7 +104,7 @@ internal sealed class SimulatedCluster
     /// <summary>The size of a disk that no trouble fills now.</summary>
     public long DiskBytes => AreThingsBreaking ? Profile.DiskBytes : long.MaxValue;
 
-    /// <summary>Set by a course that waits for more data. Clients then work beyond their time.</summary>
+    /// <summary>Set by a scenario that waits for more data. Clients then work beyond their time.</summary>
     public bool NeedsWrites { get; set; }
 
     /// <summary>Whether clients still begin something.</summary>

@@ -7,7 +7,7 @@ namespace GrainDb.Simulation.Cluster;
 /// <summary>Makes bounds so small that a run of some seconds reaches them.</summary>
 internal static class TinyBounds
 {
-    /// <summary>In a quarter of the runs. A course keeps the logs and disks for which it was written.</summary>
+    /// <summary>In a quarter of the runs. A scenario keeps the logs and disks for which it was written.</summary>
     /// <param name="profile">The run's mixture.</param>
     /// <param name="random">Its own, so that the rest of the mixture does not depend on these choices.</param>
     /// <param name="options">What is wanted of the run.</param>
@@ -22,7 +22,7 @@ internal static class TinyBounds
             Capacity = Draw(profile.Capacity, tiny),
             MaxResolutions = tiny.Or(profile.MaxResolutions, most: 8),
         };
-        return profile.Script == Script.None ? WithSmallLogs(profile, tiny).WithCheckpoints() : profile;
+        return profile.Scenario == Scenario.None ? WithSmallLogs(profile, tiny).WithCheckpoints() : profile;
     }
 
     private static RangeCapacity Draw(RangeCapacity usual, TinyValues tiny) =>

@@ -17,37 +17,37 @@ namespace GrainDb.Simulation.CommandLine;
 internal static class Commands
 {
     private const string Usage = """
-        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--script X] [--transactions | --no-transactions]
+        usage: GrainDb.Simulation --seeds N [--from S] [--variant X] [--scenario X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--keep-going]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
-               GrainDb.Simulation --seed S [--variant X] [--script X] [--transactions | --no-transactions]
+               GrainDb.Simulation --seed S [--variant X] [--scenario X] [--transactions | --no-transactions]
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --control (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
-                                  [--variant X] [--course X] [--policy X] [--tiny | --no-tiny]
+                                  [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
 
           --seeds N     runs N seeds on all cores; stops at the first that breaks a promise
           --from S      the first of them (1)
           --keep-going  runs them all
           --seed S      runs one seed
           --trace       and says everything that happens
-          --script X    only that course of events, see Script (None: only chance)
+          --scenario X  only that scenario, see Scenario (None: only chance)
           --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
           --control     of the control plane; variants: see ControlFaults
-          --eventual    of eventual keyspaces; variants: see EventualFaults, courses: see EventualCourse,
+          --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
-          --splits           in every run that follows no course ranges are split; --no-splits: in none
-          --moves            in every run that follows no course nodes join and are drained; --no-moves: in none
+          --splits           in every run that follows no scenario ranges are split; --no-splits: in none
+          --moves            in every run that follows no scenario nodes join and are drained; --no-moves: in none
           --tiny             every run has tiny bounds; --no-tiny: none has. With --variant none has, unless you say so
           --expiries         in every run a feed follows keys that expire; --no-expiries: in none
           --histories        in every run a client reads histories; --no-histories: in none. Likewise with --variant
-          --regions          three regions with readers, delays and cuts between them; no course, and no joins or drains
-          --tiny-memory      in every run that follows no course nodes get tiny memory budgets
+          --regions          three regions with readers, delays and cuts between them; no scenario, and no joins or drains
+          --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -61,7 +61,7 @@ internal static class Commands
 
         int? seed = null;
         int? seeds = null;
-        EventualCourse? course = null;
+        EventualScenario? scenario = null;
         ConflictPolicy? policy = null;
         var from = 1;
         var options = RunOptions.Any;
@@ -78,14 +78,17 @@ internal static class Commands
                 "--variant" => next.Length > 0 && TakeVariant(next) && i++ >= 0,
                 "--control" => isControl = true,
                 "--eventual" => isEventual = true,
-                "--course" => Enum.TryParse<EventualCourse>(next, out var named)
-                    && (course = named) is not null
+                "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
+                    next,
+                    out var named
+                )
+                    && (scenario = named) is not null
                     && i++ >= 0,
                 "--policy" => Enum.TryParse<ConflictPolicy>(next, out var decided)
                     && (policy = decided) is not null
                     && i++ >= 0,
-                "--script" => Enum.TryParse<Script>(next, out var script)
-                    && Take(options with { Script = script })
+                "--scenario" => Enum.TryParse<Scenario>(next, out var strong)
+                    && Take(options with { Scenario = strong })
                     && i++ >= 0,
                 "--transactions" => Take(options with { Transactions = true }),
                 "--no-transactions" => Take(options with { Transactions = false }),
@@ -144,10 +147,19 @@ internal static class Commands
             var isTiny = (list is null ? options : options.Plain()).TinyBounds;
             return (seed is null) == (seeds is null) || options with { TinyBounds = null } != RunOptions.Any
                 ? Wrong(errors)
-                : EventualCommands.Execute(seed ?? from, seeds, course, policy, isTiny, isTracing, keepsGoing, output);
+                : EventualCommands.Execute(
+                    seed ?? from,
+                    seeds,
+                    scenario,
+                    policy,
+                    isTiny,
+                    isTracing,
+                    keepsGoing,
+                    output
+                );
         }
 
-        if (course is not null || policy is not null)
+        if (scenario is not null || policy is not null)
             return Wrong(errors);
         if (list is not null)
         {

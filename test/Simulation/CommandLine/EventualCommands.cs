@@ -10,7 +10,7 @@ internal static class EventualCommands
 {
     /// <param name="from">The seed, or the first.</param>
     /// <param name="many">How many; null for the one.</param>
-    /// <param name="course">The course that is wanted; null for any.</param>
+    /// <param name="scenario">The scenario that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
     /// <param name="isTiny">Whether bounds are tiny; null for in some runs.</param>
     /// <param name="isTracing">Whether the one says everything that happens.</param>
@@ -20,7 +20,7 @@ internal static class EventualCommands
     public static int Execute(
         int from,
         int? many,
-        EventualCourse? course,
+        EventualScenario? scenario,
         ConflictPolicy? policy,
         bool? isTiny,
         bool isTracing,
@@ -31,9 +31,9 @@ internal static class EventualCommands
         var watch = Stopwatch.StartNew();
         var results = new List<EventualRunResult>();
         if (isTracing)
-            results.Add(EventualRun.One(from, course, policy, new Trace(output), isTiny));
+            results.Add(EventualRun.One(from, scenario, policy, new Trace(output), isTiny));
         else
-            Run(from, many ?? 1, course, policy, isTiny, keepsGoing, results);
+            Run(from, many ?? 1, scenario, policy, isTiny, keepsGoing, results);
         var failed = results.Where(result => result.Violations.Count > 0).OrderBy(result => result.Seed).ToList();
         foreach (
             var violation in failed.SelectMany(result =>
@@ -55,7 +55,7 @@ internal static class EventualCommands
     private static void Run(
         int from,
         int many,
-        EventualCourse? course,
+        EventualScenario? scenario,
         ConflictPolicy? policy,
         bool? isTiny,
         bool keepsGoing,
@@ -69,7 +69,7 @@ internal static class EventualCommands
             {
                 if (loop.ShouldExitCurrentIteration)
                     return;
-                var result = EventualRun.One(seed, course, policy, Trace.None, isTiny);
+                var result = EventualRun.One(seed, scenario, policy, Trace.None, isTiny);
                 lock (results)
                 {
                     results.Add(result);

@@ -50,10 +50,10 @@ internal sealed class EventualCluster
             Node(member.Node).Plan(member.Id, ReplicaStanding.First);
         if (profile.Regions > 1)
             Later(TroubleInterval, CutRegion);
-        if (profile.Course is EventualCourse.None or EventualCourse.Regions)
+        if (profile.Scenario is EventualScenario.None or EventualScenario.Regions)
             Later(TroubleInterval, Trouble);
         else
-            _ = new EventualCourses(this);
+            _ = new EventualScenarios(this);
     }
 
     public static RangeId Partition { get; } = new(7);

@@ -35,7 +35,7 @@ internal sealed record EventualProfile
     public required TimeSpan WallOffset { get; init; }
 
     /// <summary>Instead of chance.</summary>
-    public EventualCourse Course { get; init; }
+    public EventualScenario Scenario { get; init; }
 
     /// <summary>How many regions hold replicas.</summary>
     public int Regions { get; init; } = 1;
@@ -87,13 +87,13 @@ internal sealed record EventualProfile
     /// <summary>The room of a node for hints, and how long it keeps one; null for more than a run needs.</summary>
     public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
 
-    /// <summary>In a quarter of the runs that follow no course: the same with bounds that the run reaches.</summary>
+    /// <summary>In a quarter of the runs that follow no scenario: the same with bounds that the run reaches.</summary>
     /// <param name="random">Its own, so that the rest of the mixture does not depend on these choices.</param>
     /// <param name="isTiny">Whether that is wanted; null for in some runs.</param>
     public EventualProfile WithAnyBounds(Random random, bool? isTiny)
     {
         var isDrawn = random.Next(4) == 0; // always, so that --tiny repeats such a run
-        if (Course is not (EventualCourse.None or EventualCourse.Regions) || !(isTiny ?? isDrawn))
+        if (Scenario is not (EventualScenario.None or EventualScenario.Regions) || !(isTiny ?? isDrawn))
             return this;
         var tiny = new TinyValues(random);
         return this with
@@ -116,21 +116,23 @@ internal sealed record EventualProfile
 
     /// <summary>Draws a run's mixture.</summary>
     /// <param name="random">The seed's.</param>
-    /// <param name="course">The course that is wanted; null for any.</param>
+    /// <param name="scenario">The scenario that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
-    public static EventualProfile Draw(Random random, EventualCourse? course, ConflictPolicy? policy)
+    public static EventualProfile Draw(Random random, EventualScenario? scenario, ConflictPolicy? policy)
     {
-        course ??=
-            random.Next(4) == 0 ? (EventualCourse)random.Next(1, (int)EventualCourse.Regions) : EventualCourse.None;
-        if (course == EventualCourse.Regions)
-            return Draw(random, EventualCourse.None, policy) with
+        scenario ??=
+            random.Next(4) == 0
+                ? (EventualScenario)random.Next(1, (int)EventualScenario.Regions)
+                : EventualScenario.None;
+        if (scenario == EventualScenario.Regions)
+            return Draw(random, EventualScenario.None, policy) with
             {
-                Course = EventualCourse.Regions,
+                Scenario = EventualScenario.Regions,
                 Regions = 2 + random.Next(2),
                 LongestPause = TimeSpan.FromMilliseconds(200),
             };
-        if (course is { } chosen and not EventualCourse.None)
-            return OfCourse(chosen, random) with { Policy = policy ?? ConflictPolicy.Siblings };
+        if (scenario is { } chosen and not EventualScenario.None)
+            return OfScenario(chosen, random) with { Policy = policy ?? ConflictPolicy.Siblings };
         var sloppy = random.Next(4) == 0;
         return new()
         {
@@ -176,16 +178,16 @@ internal sealed record EventualProfile
         };
     }
 
-    private static EventualProfile OfCourse(EventualCourse course, Random random) =>
+    private static EventualProfile OfScenario(EventualScenario scenario, Random random) =>
         new()
         {
-            Course = course,
+            Scenario = scenario,
             Policy = ConflictPolicy.Siblings,
-            Sloppy = course == EventualCourse.LostCoordinator,
-            Network = course switch
+            Sloppy = scenario == EventualScenario.LostCoordinator,
+            Network = scenario switch
             {
-                EventualCourse.Crowd => new LinkFaults { LateShare = 0.3, LongDelay = TimeSpan.FromSeconds(2) },
-                EventualCourse.Forgetting => new LinkFaults
+                EventualScenario.Crowd => new LinkFaults { LateShare = 0.3, LongDelay = TimeSpan.FromSeconds(2) },
+                EventualScenario.Forgetting => new LinkFaults
                 {
                     LateShare = 0.2,
                     LossShare = 0.15,
@@ -195,15 +197,15 @@ internal sealed record EventualProfile
             },
             Cuts = false,
             Crashes = false,
-            LosesDisks = course is EventualCourse.LostWitness or EventualCourse.LostCoordinator,
-            Moves = course == EventualCourse.CutOffMove,
-            Rounds = course == EventualCourse.Forgetting || random.Next(2) == 0,
+            LosesDisks = scenario is EventualScenario.LostWitness or EventualScenario.LostCoordinator,
+            Moves = scenario == EventualScenario.CutOffMove,
+            Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
             WallOffset = TimeSpan.Zero,
             Keys = 1 + random.Next(2),
             LongestPause = TimeSpan.FromMilliseconds(60),
-            Patience = TimeSpan.FromSeconds(course == EventualCourse.Forgetting ? 1 : 4),
-            InformedShare = course == EventualCourse.Forgetting ? 0.8 : 0.15,
-            DeleteShare = course == EventualCourse.Forgetting ? 0.7 : 1.0 / 3,
-            CareInterval = TimeSpan.FromSeconds(course == EventualCourse.Forgetting ? 0.5 : 4),
+            Patience = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 1 : 4),
+            InformedShare = scenario == EventualScenario.Forgetting ? 0.8 : 0.15,
+            DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : 1.0 / 3,
+            CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.5 : 4),
         };
 }

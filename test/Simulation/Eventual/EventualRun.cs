@@ -32,13 +32,13 @@ internal static class EventualRun
     private static readonly TimeSpan RestWithin = TimeSpan.FromSeconds(120);
 
     /// <param name="seed">The seed.</param>
-    /// <param name="course">The course that is wanted; null for any.</param>
+    /// <param name="scenario">The scenario that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
     /// <param name="trace">Told what happens.</param>
     /// <param name="isTiny">Whether bounds are tiny; null for in some runs.</param>
     public static EventualRunResult One(
         int seed,
-        EventualCourse? course,
+        EventualScenario? scenario,
         ConflictPolicy? policy,
         Trace trace,
         bool? isTiny = false
@@ -46,7 +46,7 @@ internal static class EventualRun
     {
         var world = new World(seed, trace);
         var profile = EventualProfile
-            .Draw(world.NewRandom("profile"), course, policy)
+            .Draw(world.NewRandom("profile"), scenario, policy)
             .WithAnyBounds(world.NewRandom("bounds"), isTiny);
         profile = profile with { Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds };
         var cluster = new EventualCluster(world, profile);
@@ -55,7 +55,7 @@ internal static class EventualRun
         [
             .. Enumerable.Range(1, 4).Select(number => new EventualClient(cluster, history, number)),
         ];
-        if (course is null && isTiny != false && world.NewRandom("memory").Next(5) == 0)
+        if (scenario is null && isTiny != false && world.NewRandom("memory").Next(5) == 0)
             SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
                 cluster.AreThingsBreaking
             );

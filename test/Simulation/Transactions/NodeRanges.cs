@@ -109,7 +109,7 @@ internal sealed class NodeRanges(SimulatedCluster cluster, SimulatedProcess proc
     {
         if (
             request.Others.Length > 0
-            && cluster.Profile.Script == Script.LateDecision
+            && cluster.Profile.Scenario == Scenario.LateDecision
             && IsHeldUp(cluster.RangeOf(range), request)
         )
             return new(RangeCommitResult.Failed(Failure.Unknown(ErrorCode.OutcomeUnknown, "no answer")));

@@ -4,7 +4,7 @@ using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transactions;
 
-/// <summary>The course <see cref="Script.GivenUp"/>.</summary>
+/// <summary>The scenario <see cref="Scenario.GivenUp"/>.</summary>
 internal sealed partial class TransactionClient
 {
     /// <summary>Longer than it takes to give a transaction up, to split its range, and to lead the new one.</summary>

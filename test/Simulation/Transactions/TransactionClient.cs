@@ -57,7 +57,7 @@ internal sealed partial class TransactionClient
         while (_cluster.AreClientsWorking)
         {
             await Task.Delay(_cluster.Profile.ThinkTime * (2 * _random.NextDouble()), _clock);
-            if (_cluster.Profile.Script == Script.GivenUp)
+            if (_cluster.Profile.Scenario == Scenario.GivenUp)
             {
                 await GivenUpAsync();
                 continue;

@@ -4,7 +4,7 @@ using GrainDb.Simulation.Disks;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>The courses to which docs/protocols/eventual.md links.</summary>
+/// <summary>The scenarios to which docs/protocols/eventual.md links.</summary>
 internal static class EventualTranscripts
 {
     public static Scene Hint()

@@ -2,7 +2,7 @@ using GrainDb.Engine.Replication;
 
 namespace GrainDb.Simulation.Transcripts;
 
-/// <summary>The courses to which docs/protocols/replication.md links.</summary>
+/// <summary>The scenarios to which docs/protocols/replication.md links.</summary>
 internal static class ReplicationTranscripts
 {
     private static readonly TimeSpan Heartbeat = ReplicationOptions.Default.HeartbeatInterval * 1.5;

@@ -74,5 +74,5 @@ internal abstract class Scene
     }
 
     private InvalidOperationException Stuck() =>
-        new($"the course does not go on: {string.Join('\n', World.Failures)}\n{Transcript}");
+        new($"the scenario does not go on: {string.Join('\n', World.Failures)}\n{Transcript}");
 }

@@ -7,7 +7,7 @@ using GrainDb.Simulation.Transactions;
 namespace GrainDb.Simulation.Transcripts;
 
 /// <summary>
-/// The courses to which docs/protocols/transactions.md links. Range k is led by node1, range l by node2; node3
+/// The scenarios to which docs/protocols/transactions.md links. Range k is led by node1, range l by node2; node3
 /// coordinates.
 /// </summary>
 internal static class TransactionTranscripts

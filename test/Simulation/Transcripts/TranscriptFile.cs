@@ -3,8 +3,8 @@ namespace GrainDb.Simulation.Transcripts;
 /// <summary>A transcript that is checked in.</summary>
 /// <param name="Name">Name of the file.</param>
 /// <param name="Head">Its first lines: what to see.</param>
-/// <param name="Course">What happens.</param>
-internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Course)
+/// <param name="Scenario">What happens.</param>
+internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Scenario)
 {
     private const string Legend = """
         First column: milliseconds. A message takes 0.3 ms here. @12.1 is a timestamp: millisecond 12, counter 1.
@@ -98,7 +98,7 @@ internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Cour
 
     /// <summary>Lets it happen.</summary>
     /// <returns>The text of the file.</returns>
-    public string Run() => $"{string.Concat(Head.Split('\n').Select(line => $"# {line}\n"))}\n{Course().Transcript}";
+    public string Run() => $"{string.Concat(Head.Split('\n').Select(line => $"# {line}\n"))}\n{Scenario().Transcript}";
 
     /// <summary>Writes all files.</summary>
     public static void WriteAll(string folder)

@@ -400,7 +400,7 @@ public sealed class WriteCoordination
             && (reply == EventualReply.Ok || (_sloppy && reply == EventualReply.Hinted))
         )
         || (
-            EventualFaults.CountFarReplicas
+            EventualFaults.CountRemoteReplicas
             && _replies.Values.Count(reply => reply == EventualReply.Ok) >= _level.Needed(_counted.Members.Length)
         );
 

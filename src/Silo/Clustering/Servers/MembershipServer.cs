@@ -9,26 +9,26 @@ namespace GrainDb.Silo.Clustering.Servers;
 internal static class MembershipServer
 {
     /// <summary>Time limit for the whole check, whatever timeouts the connection string has.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(30);
 
     /// <exception cref="StartRefusedException">The server cannot be used.</exception>
     public static async Task PrepareAsync(MembershipChoice membership, TimeSpan within)
     {
-        using var patience = new CancellationTokenSource(within);
+        using var timeout = new CancellationTokenSource(within);
         try
         {
             switch (membership)
             {
                 case MembershipChoice.InPostgres(var connection):
                     // The driver can wait when it closes the connection.
-                    await PostgresMembership.PrepareAsync(connection, patience.Token).WaitAsync(patience.Token);
+                    await PostgresMembership.PrepareAsync(connection, timeout.Token).WaitAsync(timeout.Token);
                     break;
                 case MembershipChoice.InRedis(var connection):
-                    await RedisMembership.PrepareAsync(connection, patience.Token).WaitAsync(patience.Token);
+                    await RedisMembership.PrepareAsync(connection, timeout.Token).WaitAsync(timeout.Token);
                     break;
             }
         }
-        catch (OperationCanceledException exception) when (patience.IsCancellationRequested)
+        catch (OperationCanceledException exception) when (timeout.IsCancellationRequested)
         {
             throw new StartRefusedException(
                 $"{Settings.Membership.Option} {membership.Redacted}: "

@@ -1,7 +1,7 @@
 namespace GrainDb.Silo.Membership.Files;
 
 /// <summary>
-/// Where the other nodes of all regions are. Nodes pass these addresses on whenever they greet each other, and need no
+/// Where the other nodes of all regions are. Nodes pass these addresses on with their heartbeats, and need no
 /// leader for that. So they find each other after all have moved, if each is told of one. The entry with the higher
 /// stamp wins, and only the node itself changes its entry.
 /// </summary>
@@ -34,10 +34,10 @@ internal sealed class AddressBook
     public long Digest => _entries.Aggregate(0L, (digest, entry) => unchecked((digest * 1_000_003) + entry.Stamp));
 
     /// <summary>The nodes of this node's group.</summary>
-    public IEnumerable<NodeAddress> Near => _entries.Where(entry => !IsFar(entry.Region));
+    public IEnumerable<NodeAddress> Near => _entries.Where(entry => !IsRemote(entry.Region));
 
     /// <summary>Whether a node that names this region belongs to another group.</summary>
-    public bool IsFar(string? region) => region is not null && _region is not null && region != _region;
+    public bool IsRemote(string? region) => region is not null && _region is not null && region != _region;
 
     public string? Find(string node) => Array.Find(_entries, entry => entry.Node == node)?.Address;
 

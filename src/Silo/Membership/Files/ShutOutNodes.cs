@@ -4,7 +4,7 @@ using GrainDb.Silo.Trust;
 namespace GrainDb.Silo.Membership.Files;
 
 /// <summary>
-/// The removed nodes that this node's ports refuse. The group's leader tells them with its answer to a greeting.
+/// The removed nodes that this node's ports refuse. The group's leader tells them with its answer to a heartbeat.
 /// </summary>
 internal sealed class ShutOutNodes
 {

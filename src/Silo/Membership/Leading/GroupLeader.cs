@@ -28,18 +28,18 @@ internal sealed class GroupLeader(
 ) : IDisposable
 {
     /// <summary>
-    /// How long the answer to a greeting waits for a change of the table. So this is also the period of greetings.
+    /// How long the answer to a heartbeat waits for a change of the table. So this is also the period of heartbeats.
     /// </summary>
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long a read keeps the table free for the write that follows it.</summary>
     private static readonly TimeSpan WriteTurn = TimeSpan.FromMilliseconds(250);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Lock _gate = new(); // guards the roll and the two fields after it
-    private readonly Roll _roll = new();
+    private readonly MemberLiveness _liveness = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (string Silo, long Since)? _writer;
     private volatile ClusterRecord? _record;
@@ -68,9 +68,9 @@ internal sealed class GroupLeader(
         if (!value.IsConfirmed)
             return;
         lock (_gate)
-            _roll.Advance(passed < Hold ? passed : Hold); // more means that this process stood still
+            _liveness.Advance(passed < Hold ? passed : Hold); // more means that this process stood still
         if (_burying.IsCompleted)
-            _burying = LoggedAsync(BurySilentAsync());
+            _burying = LoggedAsync(DeclareSilentDeadAsync());
         if (_changingVoters.IsCompleted && _record is not null)
             _changingVoters = LoggedAsync(ChangeVotersAsync(stateOf));
     }
@@ -90,19 +90,19 @@ internal sealed class GroupLeader(
     }
 
     /// <summary>
-    /// Notes a greeting, and returns the table's version as soon as the sender does not know it. Null if this leader is
-    /// not confirmed.
+    /// Notes a heartbeat, and returns the table's version as soon as the sender does not know it. Null if this leader
+    /// is not confirmed.
     /// </summary>
-    public async Task<int?> HearAsync(Greeting greeting)
+    public async Task<int?> HearAsync(Heartbeat heartbeat)
     {
         Task changed;
         lock (_gate)
         {
-            _roll.Hear(greeting);
+            _liveness.Hear(heartbeat);
             changed = _changed.Task;
         }
 
-        if (greeting.KnownVersion is { } known && known == _record?.Table.Version)
+        if (heartbeat.KnownVersion is { } known && known == _record?.Table.Version)
             await changed.WaitAsync(Hold, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return value.IsConfirmed ? _record?.Table.Version : null;
     }
@@ -117,7 +117,7 @@ internal sealed class GroupLeader(
                     record.Table,
                     record
                         .Table.Silos.Where(row => row.Status != SiloStatus.Dead)
-                        .ToDictionary(row => row.Silo, row => _roll.SilenceOf(row.Silo), StringComparer.Ordinal)
+                        .ToDictionary(row => row.Silo, row => _liveness.SilenceOf(row.Silo), StringComparer.Ordinal)
                 ),
                 null
             )
@@ -126,7 +126,7 @@ internal sealed class GroupLeader(
 
     public Task<Verdict?> WriteRowAsync(RowWrite write) =>
         DecideAsync(record =>
-            _roll.Write(record.Table, write) is { } table
+            _liveness.Write(record.Table, write) is { } table
                 ? (Verdict.Done, record with { Table = table })
                 : (new Verdict(VerdictKind.Refused), null)
         );
@@ -136,7 +136,7 @@ internal sealed class GroupLeader(
         {
             if (RemovalRules.FindObjectionToSilo(RemovalsOf(record), Votes, entrance.Sender, shown) is { } objection)
                 return (objection, null);
-            var (verdict, table) = _roll.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
+            var (verdict, table) = _liveness.Enter(record.Table, entrance, time.GetUtcNow().UtcDateTime);
             return (verdict, table is null ? null : record with { Table = table });
         });
 
@@ -241,7 +241,7 @@ internal sealed class GroupLeader(
             return removed;
         var known = Array.Find(addresses.Entries, entry => entry.Node == sender.Node);
         if (
-            (RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _roll.FindRival(sender)) is
+            (RegionRules.FindObjection(record, sender, known, _stateOf(sender.Node)) ?? _liveness.FindRival(sender)) is
             { } objection
         )
             return objection;
@@ -278,16 +278,16 @@ internal sealed class GroupLeader(
         }
     }
 
-    private async Task BurySilentAsync()
+    private async Task DeclareSilentDeadAsync()
     {
         lock (_gate)
         {
-            if (_record is { } known && _roll.BurySilent(known.Table, default) is null)
+            if (_record is { } known && _liveness.DeclareSilentDead(known.Table, default) is null)
                 return;
         }
 
         var buried = await DecideAsync(record =>
-            _roll.BurySilent(record.Table, time.GetUtcNow().UtcDateTime) is { } table
+            _liveness.DeclareSilentDead(record.Table, time.GetUtcNow().UtcDateTime) is { } table
                 ? (
                     table.Silos.Where(row => record.Table.Find(row.Silo)!.Status != row.Status).ToList(),
                     record with
@@ -298,7 +298,7 @@ internal sealed class GroupLeader(
                 : ([], null)
         );
         foreach (var row in buried ?? [])
-            MembershipLog.Buried(logger, row.SiloName, row.Silo);
+            MembershipLog.DeclaredDead(logger, row.SiloName, row.Silo);
     }
 
     private bool Votes(string name) => value.Voters.Members.Any(voter => voter.Node == name);
@@ -310,7 +310,7 @@ internal sealed class GroupLeader(
             Votes,
             name =>
                 record.Table.Silos.Any(row => row.SiloName == name && row.Status != SiloStatus.Dead)
-                || Array.Exists(addresses.Entries, entry => entry.Node == name && addresses.IsFar(entry.Region)),
+                || Array.Exists(addresses.Entries, entry => entry.Node == name && addresses.IsRemote(entry.Region)),
             time.GetUtcNow()
         );
 
@@ -333,7 +333,7 @@ internal sealed class GroupLeader(
         lock (_gate)
             wanted = voters.IsJoint
                 ? voters.Voters
-                : GroupVoters.Choose(voters.Voters, node, _roll.Nodes(voters.Voters, stateOf));
+                : GroupVoters.Choose(voters.Voters, node, _liveness.Nodes(voters.Voters, stateOf));
         if (wanted is null)
             return;
         var names = string.Join(", ", wanted.Select(voter => voter.Node));
@@ -361,7 +361,7 @@ internal sealed class GroupLeader(
     private async Task<T?> DecideAsync<T>(Func<ClusterRecord, (T Answer, ClusterRecord? Next)> decide)
         where T : class
     {
-        if (!await _turn.WaitAsync(Patience))
+        if (!await _turn.WaitAsync(OperationTimeout))
             return null;
         try
         {

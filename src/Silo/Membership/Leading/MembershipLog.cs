@@ -23,7 +23,7 @@ internal static partial class MembershipLog
     public static partial void Voters(ILogger logger, string voters);
 
     [LoggerMessage(9105, LogLevel.Information, "node {Node} ({Silo}) is silent; declared it dead")]
-    public static partial void Buried(ILogger logger, string node, string silo);
+    public static partial void DeclaredDead(ILogger logger, string node, string silo);
 
     [LoggerMessage(9106, LogLevel.Information, "this node has a new certificate, valid until {End:u}")]
     public static partial void Renewed(ILogger logger, DateTimeOffset end);
@@ -52,8 +52,12 @@ internal static partial class MembershipLog
     [LoggerMessage(9110, LogLevel.Warning, "the leader of the membership group failed, and tries again: {Reason}")]
     public static partial void LeaderFailed(ILogger logger, string reason);
 
-    [LoggerMessage(9111, LogLevel.Error, "greeting the membership group failed unexpectedly; this node tries again")]
-    public static partial void GreetingFailed(ILogger logger, Exception exception);
+    [LoggerMessage(
+        9111,
+        LogLevel.Error,
+        "a heartbeat to the membership group failed unexpectedly; this node tries again"
+    )]
+    public static partial void HeartbeatFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(9112, LogLevel.Information, "node {Node} was removed; the nodes refuse its certificate from now on")]
     public static partial void ShutOut(ILogger logger, string node);

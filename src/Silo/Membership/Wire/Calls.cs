@@ -31,7 +31,7 @@ internal static class Calls
     public static readonly Call<CertificateOrder, CertificateAnswer> Join = new("/1/join", 8);
 
     // From node to node.
-    public static readonly Call<Greeting, GreetingAnswer> Greet = new("/1/greet", 1.5);
+    public static readonly Call<Heartbeat, HeartbeatAnswer> Heartbeat = new("/1/greet", 1.5);
     public static readonly Call<PromiseRequest, PromiseAnswer> Promise = new("/1/promise", 1.5);
     public static readonly Call<AppendRequest, AppendAnswer> Append = new("/1/append", 1.5);
     public static readonly Call<FetchRequest, FetchAnswer> Fetch = new("/1/fetch", 3);
@@ -39,7 +39,7 @@ internal static class Calls
     public static readonly Call<ReleaseNotice, ReleaseNotice> Release = new("/1/release", 1);
 
     // To any node of another region. It passes the last two on to its leader.
-    public static readonly Call<Greeting, GreetingAnswer> GreetFar = Greet with { Seconds = 4 };
+    public static readonly Call<Heartbeat, HeartbeatAnswer> HeartbeatToRegion = Heartbeat with { Seconds = 4 };
     public static readonly Call<CertificateOrder, CertificateAnswer> Admit = new("/1/admit", 5);
     public static readonly Call<RegionClaim, ClaimAnswer> Claim = new("/1/claim", 5);
 

@@ -181,15 +181,15 @@ internal sealed class ClusterClient : IDisposable
         CancellationToken cancellationToken
     )
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(TimeSpan.FromSeconds(call.Seconds));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(TimeSpan.FromSeconds(call.Seconds));
         using var content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(request, call.Request));
         content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        using var response = await _http.PostAsync(new Uri($"https://{address}{call.Path}"), content, patience.Token);
+        using var response = await _http.PostAsync(new Uri($"https://{address}{call.Path}"), content, timeout.Token);
         return response.StatusCode switch
         {
             HttpStatusCode.OK => (
-                JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(patience.Token), call.Answer),
+                JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(timeout.Token), call.Answer),
                 ""
             ),
             HttpStatusCode.ServiceUnavailable => (default, "it knows no leader of the membership group"),

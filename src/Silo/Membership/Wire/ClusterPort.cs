@@ -27,7 +27,7 @@ internal sealed class ClusterPort(
     private const int MaxOpenRequestBytes = 128 << 10;
     private const int MaxRequestBytes = 8 << 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, (bool IsOpen, RequestDelegate Handle)> _calls = new(StringComparer.Ordinal);
     private WebApplication? _services;
@@ -76,7 +76,7 @@ internal sealed class ClusterPort(
             {
                 (kestrel.AddServerHeader, kestrel.Limits.RequestHeadersTimeout, kestrel.Limits.MaxRequestBodySize) = (
                     false,
-                    Patience,
+                    ConnectionTimeout,
                     MaxOpenRequestBytes
                 );
                 (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (
@@ -89,7 +89,7 @@ internal sealed class ClusterPort(
                     listen.UseHttps(
                         new TlsHandshakeCallbackOptions
                         {
-                            HandshakeTimeout = Patience,
+                            HandshakeTimeout = ConnectionTimeout,
                             OnConnection = _ => new(NewTlsOptions()),
                         }
                     );

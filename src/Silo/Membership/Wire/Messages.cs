@@ -33,7 +33,7 @@ internal sealed record Sender(
 /// <param name="Addresses">Its address book; null if the receiver's was equal.</param>
 /// <param name="Digest">Of its address book.</param>
 /// <param name="ShutOutDigest">Of the removed nodes that it refuses.</param>
-internal sealed record Greeting(
+internal sealed record Heartbeat(
     Sender Sender,
     Guid? Replica,
     string? Silo,
@@ -47,7 +47,12 @@ internal sealed record Greeting(
 /// <param name="Version">The table's version; null unless that node leads the group.</param>
 /// <param name="Addresses">Its address book; null if both are equal.</param>
 /// <param name="ShutOut">From the leader: the removed nodes to refuse; null if the other node knows them.</param>
-internal sealed record GreetingAnswer(Sender Sender, int? Version, NodeAddress[]? Addresses, Removal[]? ShutOut = null);
+internal sealed record HeartbeatAnswer(
+    Sender Sender,
+    int? Version,
+    NodeAddress[]? Addresses,
+    Removal[]? ShutOut = null
+);
 
 /// <summary>Asks for the table.</summary>
 /// <param name="Silo">The silo that asks.</param>
@@ -137,8 +142,8 @@ internal enum VerdictKind
     RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true
 )]
-[JsonSerializable(typeof(Greeting))]
-[JsonSerializable(typeof(GreetingAnswer))]
+[JsonSerializable(typeof(Heartbeat))]
+[JsonSerializable(typeof(HeartbeatAnswer))]
 [JsonSerializable(typeof(TableRead))]
 [JsonSerializable(typeof(TableAnswer))]
 [JsonSerializable(typeof(RowWrite))]

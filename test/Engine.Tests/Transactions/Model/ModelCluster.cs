@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Tests.Transactions.Model;
 internal sealed class ModelCluster
 {
     private static readonly TimeSpan RecoveryRound = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan SettlePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(5);
 
     /// <param name="seed">Decides everything.</param>
     /// <param name="clockSpread">Clocks are wrong by up to this, either way.</param>
@@ -151,7 +151,7 @@ internal sealed class ModelCluster
                     .ToList()
             )
             {
-                if (at.Add(SettlePatience) < node.Context.Clock.Now() && finishing.Add(id))
+                if (at.Add(SettleTimeout) < node.Context.Clock.Now() && finishing.Add(id))
                     _ = FinishAsync(new Resolution(id, at), others, range.Descriptor.Id);
             }
         }

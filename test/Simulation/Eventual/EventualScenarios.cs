@@ -3,8 +3,8 @@ using GrainDb.Simulation.Disks;
 
 namespace GrainDb.Simulation.Eventual;
 
-/// <summary>Carries one course out again and again while things break.</summary>
-internal sealed class EventualCourses
+/// <summary>Carries one scenario out again and again while things break.</summary>
+internal sealed class EventualScenarios
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -13,12 +13,15 @@ internal sealed class EventualCourses
     private readonly Random _random;
     private readonly SimulatedProcess _process;
 
-    public EventualCourses(EventualCluster cluster)
+    public EventualScenarios(EventualCluster cluster)
     {
         _cluster = cluster;
-        _random = cluster.World.NewRandom("course");
-        _process = new SimulatedProcess(cluster.World, "course", _random);
-        if (cluster.Profile.Course is not (EventualCourse.None or EventualCourse.Crowd or EventualCourse.Forgetting))
+        _random = cluster.World.NewRandom("scenario");
+        _process = new SimulatedProcess(cluster.World, "scenario", _random);
+        if (
+            cluster.Profile.Scenario
+            is not (EventualScenario.None or EventualScenario.Crowd or EventualScenario.Forgetting)
+        )
             _process.Start(RunAsync);
     }
 
@@ -35,11 +38,11 @@ internal sealed class EventualCourses
                 .. _cluster.Newest.Members.Select(member => _cluster.Node(member.Node)).OrderBy(_ => _random.Next()),
             ];
             await (
-                _cluster.Profile.Course switch
+                _cluster.Profile.Scenario switch
                 {
-                    EventualCourse.LostWitness => LostWitnessAsync(members),
-                    EventualCourse.LostCoordinator => LostCoordinatorAsync(members),
-                    EventualCourse.PowerLoss => PowerLossAsync(),
+                    EventualScenario.LostWitness => LostWitnessAsync(members),
+                    EventualScenario.LostCoordinator => LostCoordinatorAsync(members),
+                    EventualScenario.PowerLoss => PowerLossAsync(),
                     _ => CutOffMoveAsync(),
                 }
             );

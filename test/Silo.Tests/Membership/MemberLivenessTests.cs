@@ -10,13 +10,13 @@ namespace GrainDb.Silo.Tests.Membership;
 /// The rules by which the leader of the membership group changes the table. A silo is written as its node's letter and
 /// a generation.
 /// </summary>
-public sealed class RollTests
+public sealed class MemberLivenessTests
 {
     private readonly Dictionary<string, Sender> _senders = [];
-    private Roll _roll = new();
+    private MemberLiveness _liveness = new();
     private MembershipTableContent _table = MembershipTableContent.Empty("");
 
-    public RollTests()
+    public MemberLivenessTests()
     {
         foreach (var silo in (string[])["a1", "b1", "c1"])
         {
@@ -34,9 +34,9 @@ public sealed class RollTests
         Assert.True(Write("b1", "b1", SiloStatus.ShuttingDown));
 
         Assert.Equal(before.Version + 1, _table.Version);
-        Assert.Null(_roll.Write(_table, new RowWrite("a1", row, $"{row.ETag}", $"{before.ETag}")));
-        Assert.Null(_roll.Write(_table, new RowWrite("a1", row, $"{row.ETag - 1}", $"{_table.ETag}")));
-        Assert.NotNull(_roll.Write(_table, new RowWrite("a1", row, $"{row.ETag}", $"{_table.ETag}")));
+        Assert.Null(_liveness.Write(_table, new RowWrite("a1", row, $"{row.ETag}", $"{before.ETag}")));
+        Assert.Null(_liveness.Write(_table, new RowWrite("a1", row, $"{row.ETag - 1}", $"{_table.ETag}")));
+        Assert.NotNull(_liveness.Write(_table, new RowWrite("a1", row, $"{row.ETag}", $"{_table.ETag}")));
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class RollTests
     [Fact]
     public void Votes_that_keep_coming_count_although_the_silo_greets()
     {
-        for (var second = 0; second < Roll.PersistentVotes.TotalSeconds; second++)
+        for (var second = 0; second < MemberLiveness.PersistentVotes.TotalSeconds; second++)
         {
             Assert.False(Write("a1", "c1", SiloStatus.Dead));
             Pass(1, "a1", "b1", "c1");
@@ -84,7 +84,7 @@ public sealed class RollTests
     public void A_new_leader_counts_silence_from_its_own_beginning()
     {
         Pass(60, "a1", "b1", "c1");
-        _roll = new Roll();
+        _liveness = new MemberLiveness();
         Pass(1, "a1");
         Assert.False(Write("a1", "c1", SiloStatus.Dead));
         Pass(3, "a1", "b1");
@@ -96,7 +96,7 @@ public sealed class RollTests
     [Fact]
     public void After_a_restart_of_all_nodes_their_greetings_bury_the_old_rows_at_once()
     {
-        _roll = new Roll();
+        _liveness = new MemberLiveness();
         _senders.Clear();
         Greet("a", silo: null);
         Greet("b", silo: null);
@@ -126,8 +126,8 @@ public sealed class RollTests
         var second = new Sender("a", Guid.NewGuid(), "elsewhere:1");
         for (var round = 0; round < 10; round++)
         {
-            _roll.Hear(new Greeting(second, Guid.NewGuid(), "a2", null, null, 0));
-            var verdict = _roll.Enter(_table, new Entrance(second, RowOf("a2")), default).Verdict;
+            _liveness.Hear(new Heartbeat(second, Guid.NewGuid(), "a2", null, null, 0));
+            var verdict = _liveness.Enter(_table, new Entrance(second, RowOf("a2")), default).Verdict;
             Assert.Equal(VerdictKind.NameInUse, verdict.Kind);
             Assert.Contains("at a:1", verdict.Reason, StringComparison.Ordinal);
             Pass(0.5, "a1", "b1", "c1");
@@ -147,14 +147,14 @@ public sealed class RollTests
         Assert.Equal(VerdictKind.Wait, Enter("e1"));
         Assert.True(Write("d1", "d1", SiloStatus.Active));
         Assert.Equal(VerdictKind.Done, Enter("e1"));
-        Pass(Roll.Turn.TotalSeconds, "a1", "b1", "c1", "d1", "e1");
+        Pass(MemberLiveness.Turn.TotalSeconds, "a1", "b1", "c1", "d1", "e1");
         Assert.Equal(VerdictKind.Done, Enter("f1"));
     }
 
     [Fact]
     public void The_database_says_who_may_vote_and_who_was_removed_while_it_was_down()
     {
-        var nodes = _roll.Nodes([new("a", Guid.Empty), new("z", Guid.Empty)], node => node switch
+        var nodes = _liveness.Nodes([new("a", Guid.Empty), new("z", Guid.Empty)], node => node switch
             {
                 "a" or "b" => NodeState.Active,
                 "z" => NodeState.Removed,
@@ -201,20 +201,20 @@ public sealed class RollTests
             : _senders[node] = new Sender(node, Guid.NewGuid(), $"{node}:1");
 
     private void Greet(string node, string? silo) =>
-        _roll.Hear(new Greeting(SenderOf(node), Guid.Empty, silo, null, null, 0));
+        _liveness.Hear(new Heartbeat(SenderOf(node), Guid.Empty, silo, null, null, 0));
 
     /// <summary>Time passes while these silos greet, and the leader buries the silent ones.</summary>
-    private void Pass(double seconds, params string[] greeting)
+    private void Pass(double seconds, params string[] heartbeat)
     {
-        _roll.Advance(TimeSpan.FromSeconds(seconds));
-        foreach (var silo in greeting)
+        _liveness.Advance(TimeSpan.FromSeconds(seconds));
+        foreach (var silo in heartbeat)
             Greet(silo[..1], silo);
-        _table = _roll.BurySilent(_table, default) ?? _table;
+        _table = _liveness.DeclareSilentDead(_table, default) ?? _table;
     }
 
     private VerdictKind Enter(string silo)
     {
-        var (verdict, table) = _roll.Enter(_table, new Entrance(SenderOf(silo[..1]), RowOf(silo)), default);
+        var (verdict, table) = _liveness.Enter(_table, new Entrance(SenderOf(silo[..1]), RowOf(silo)), default);
         _table = table ?? _table;
         return verdict.Kind;
     }
@@ -222,7 +222,7 @@ public sealed class RollTests
     private bool Write(string by, string silo, SiloStatus status)
     {
         var row = _table.Find(silo)!;
-        var table = _roll.Write(
+        var table = _liveness.Write(
             _table,
             new RowWrite(by, row with { Status = status }, $"{row.ETag}", $"{_table.ETag}")
         );

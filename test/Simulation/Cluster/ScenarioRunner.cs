@@ -4,10 +4,10 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// Carries scripts out again and again while things break, with the first range. Waiting is in virtual time, so a step
-/// happens exactly when its condition comes true.
+/// Carries scenarios out again and again while things break, with the first range. Waiting is in virtual time, so a
+/// step happens exactly when its condition comes true.
 /// </summary>
-internal sealed partial class ScriptRunner
+internal sealed partial class ScenarioRunner
 {
     private static readonly TimeSpan Step = TimeSpan.FromMicroseconds(100);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -18,17 +18,18 @@ internal sealed partial class ScriptRunner
     private readonly Random _random;
     private readonly SimulatedProcess _process;
 
-    public ScriptRunner(SimulatedCluster cluster)
+    public ScenarioRunner(SimulatedCluster cluster)
     {
         _cluster = cluster;
         _range = cluster.Ranges[0];
         _director = _range.Director;
-        _random = cluster.World.NewRandom("script");
-        _process = new SimulatedProcess(cluster.World, "script", _random);
-        if (cluster.Profile.Script == Script.LongCatchUp)
+        _random = cluster.World.NewRandom("scenario");
+        _process = new SimulatedProcess(cluster.World, "scenario", _random);
+        if (cluster.Profile.Scenario == Scenario.LongCatchUp)
             _process.Start(LongCatchUpAsync);
         else if (
-            cluster.Profile.Script is not (Script.None or Script.LateDecision or Script.ClocksApart or Script.GivenUp)
+            cluster.Profile.Scenario
+            is not (Scenario.None or Scenario.LateDecision or Scenario.ClocksApart or Scenario.GivenUp)
         )
             _process.Start(RunAsync);
     }
@@ -50,14 +51,14 @@ internal sealed partial class ScriptRunner
                 continue;
             await DelayAsync(_random.Next(200));
             await (
-                _cluster.Profile.Script switch
+                _cluster.Profile.Scenario switch
                 {
-                    Script.StaleLease => StaleLeaseAsync(),
-                    Script.LateRelease => LateReleaseAsync(),
-                    Script.LooseEnd => LooseEndAsync(),
-                    Script.FigureEight => FigureEightAsync(),
-                    Script.SourceMovesOn => SourceMovesOnAsync(),
-                    Script.OldVoters => OldVotersAsync(),
+                    Scenario.StaleLease => StaleLeaseAsync(),
+                    Scenario.LateRelease => LateReleaseAsync(),
+                    Scenario.LooseEnd => LooseEndAsync(),
+                    Scenario.FigureEight => FigureEightAsync(),
+                    Scenario.SourceMovesOn => SourceMovesOnAsync(),
+                    Scenario.OldVoters => OldVotersAsync(),
                     _ => TransfersAsync(),
                 }
             );

@@ -5,7 +5,7 @@ namespace GrainDb.Grains.Links;
 /// <param name="Interface">The interface through which it is called.</param>
 /// <param name="Request">Method and arguments, as Orleans generated them.</param>
 [GenerateSerializer, Immutable, Alias("graindb.far-call")]
-internal sealed record FarCall(
+internal sealed record RemoteCall(
     [property: Id(0)] GrainId Grain,
     [property: Id(1)] GrainInterfaceType Interface,
     [property: Id(2)] object Request

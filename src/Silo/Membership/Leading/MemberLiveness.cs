@@ -14,7 +14,7 @@ namespace GrainDb.Silo.Membership.Leading;
 /// stopped or cut off blames nobody for the silence. A new leader counts all silence from its own beginning.
 /// </para>
 /// </summary>
-internal sealed class Roll
+internal sealed class MemberLiveness
 {
     /// <summary>A running node greets three times within this time.</summary>
     public static readonly TimeSpan Recently = GroupVoters.HeardWithin;
@@ -42,7 +42,7 @@ internal sealed class Roll
     /// <summary>Dead rows that the table keeps for operators. Orleans takes a silo without a row for dead.</summary>
     private const int MaxDeadRows = 16;
 
-    private readonly Dictionary<string, (Greeting Greeting, TimeSpan At)> _nodes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (Heartbeat Heartbeat, TimeSpan At)> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (Sender Sender, TimeSpan At)> _silos = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (TimeSpan First, TimeSpan Last)> _votes = new(StringComparer.Ordinal);
     private (string Silo, TimeSpan At)? _entered;
@@ -50,18 +50,18 @@ internal sealed class Roll
 
     public void Advance(TimeSpan time) => _now += time;
 
-    public void Hear(Greeting greeting)
+    public void Hear(Heartbeat heartbeat)
     {
-        var node = greeting.Sender.Node;
-        if (greeting.Silo is { } silo)
-            _silos[silo] = (greeting.Sender, _now);
+        var node = heartbeat.Sender.Node;
+        if (heartbeat.Silo is { } silo)
+            _silos[silo] = (heartbeat.Sender, _now);
 
         // A second process of the name does not displace the one that runs.
         if (
-            FindRival(greeting.Sender) is null
-            || (_nodes.TryGetValue(node, out var known) && known.Greeting.Sender == greeting.Sender)
+            FindRival(heartbeat.Sender) is null
+            || (_nodes.TryGetValue(node, out var known) && known.Heartbeat.Sender == heartbeat.Sender)
         )
-            _nodes[node] = (greeting, _now);
+            _nodes[node] = (heartbeat, _now);
     }
 
     public TimeSpan SilenceOf(string silo) => _now - _silos.GetValueOrDefault(silo).At;
@@ -75,10 +75,10 @@ internal sealed class Roll
     public List<GroupNode> Nodes(IReadOnlyList<ReplicaDescriptor> voters, Func<string, NodeState?> stateOf) =>
         [
             .. _nodes
-                .Values.Where(node => node.Greeting.Replica is not null)
+                .Values.Where(node => node.Heartbeat.Replica is not null)
                 .Select(node =>
                     (
-                        Replica: new ReplicaDescriptor(node.Greeting.Sender.Node, node.Greeting.Replica!.Value),
+                        Replica: new ReplicaDescriptor(node.Heartbeat.Sender.Node, node.Heartbeat.Replica!.Value),
                         Silence: _now - node.At
                     )
                 )
@@ -97,9 +97,9 @@ internal sealed class Roll
     /// <summary>Null if no other process with the sender's name was heard recently.</summary>
     public Verdict? FindRival(Sender sender) =>
         _nodes.TryGetValue(sender.Node, out var known)
-        && known.Greeting.Sender.Process != sender.Process
+        && known.Heartbeat.Sender.Process != sender.Process
         && _now - known.At < Recently
-            ? NameInUse(known.Greeting.Sender)
+            ? NameInUse(known.Heartbeat.Sender)
             : null;
 
     public static Verdict NameInUse(Sender by) =>
@@ -141,7 +141,7 @@ internal sealed class Roll
             Next(
                 table,
                 [
-                    .. Living(table).Except(others).Select(older => Buried(older, row.Silo, now)),
+                    .. Living(table).Except(others).Select(older => DeclaredDead(older, row.Silo, now)),
                     row with
                     {
                         Status = SiloStatus.Created,
@@ -172,7 +172,7 @@ internal sealed class Roll
     /// <summary>
     /// Declares silos dead that are silent for too long, or whose node now greets without them. Null if there is none.
     /// </summary>
-    public MembershipTableContent? BurySilent(MembershipTableContent table, DateTime now)
+    public MembershipTableContent? DeclareSilentDead(MembershipTableContent table, DateTime now)
     {
         var living = Living(table).ToList();
         foreach (
@@ -187,8 +187,8 @@ internal sealed class Roll
         }
 
         var dead = living
-            .Where(row => SilenceOf(row.Silo) >= DeadAfter || (!IsHeardRecently(row.Silo) && GreetsWithout(row)))
-            .Select(row => Buried(row, row.Silo, now))
+            .Where(row => SilenceOf(row.Silo) >= DeadAfter || (!IsHeardRecently(row.Silo) && IsHeardWithout(row)))
+            .Select(row => DeclaredDead(row, row.Silo, now))
             .ToList();
         return dead.Count == 0 ? null : Next(table, dead);
     }
@@ -196,7 +196,7 @@ internal sealed class Roll
     private static IEnumerable<MembershipRow> Living(MembershipTableContent table) =>
         table.Silos.Where(row => row.Status != SiloStatus.Dead);
 
-    private static MembershipRow Buried(MembershipRow row, string by, DateTime now) =>
+    private static MembershipRow DeclaredDead(MembershipRow row, string by, DateTime now) =>
         row with
         {
             Status = SiloStatus.Dead,
@@ -218,8 +218,8 @@ internal sealed class Roll
 
     private bool IsHeardRecently(string silo) => _silos.TryGetValue(silo, out var heard) && _now - heard.At < Recently;
 
-    private bool GreetsWithout(MembershipRow row) =>
-        _nodes.TryGetValue(row.SiloName, out var node) && _now - node.At < Recently && node.Greeting.Silo != row.Silo;
+    private bool IsHeardWithout(MembershipRow row) =>
+        _nodes.TryGetValue(row.SiloName, out var node) && _now - node.At < Recently && node.Heartbeat.Silo != row.Silo;
 
     private bool IsPersistentVote(string silo)
     {

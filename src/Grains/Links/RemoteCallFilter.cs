@@ -13,8 +13,11 @@ namespace GrainDb.Grains.Links;
 /// <remarks>
 /// It gets its parts at the first call, because they need Orleans' grain factory, which needs this filter.
 /// </remarks>
-internal sealed class FarCallFilter(FarNodes far, IOptions<SiloMessagingOptions> messaging, IServiceProvider services)
-    : IOutgoingGrainCallFilter
+internal sealed class RemoteCallFilter(
+    RemoteNodes remote,
+    IOptions<SiloMessagingOptions> messaging,
+    IServiceProvider services
+) : IOutgoingGrainCallFilter
 {
     private LiveNodes Live => field ??= services.GetRequiredService<LiveNodes>();
 
@@ -26,7 +29,7 @@ internal sealed class FarCallFilter(FarNodes far, IOptions<SiloMessagingOptions>
         field ??= services.GetServices<IGrainHomes>().ToFrozenDictionary(homes => homes.Type);
 
     public Task Invoke(IOutgoingGrainCallContext context) =>
-        !far.All.IsEmpty && NodeFor(context) is { } node && Live.IsFar(node)
+        !remote.All.IsEmpty && NodeFor(context) is { } node && Live.IsRemote(node)
             ? SendAsync(context, node)
             : context.Invoke();
 
@@ -46,7 +49,7 @@ internal sealed class FarCallFilter(FarNodes far, IOptions<SiloMessagingOptions>
         var request = context.Request;
         var timeout = request.GetDefaultResponseTimeout() ?? messaging.Value.ResponseTimeout;
         var result = await link.CallAsync(
-                new FarCall(context.TargetId, context.InterfaceType, request),
+                new RemoteCall(context.TargetId, context.InterfaceType, request),
                 timeout,
                 request.GetCancellationToken()
             )

@@ -16,12 +16,12 @@ namespace GrainDb.Grains.Maintenance;
 /// Keeps this node's replicas of ranges that span regions open, although no client may ask for them, and saves their
 /// <see cref="CommitHints"/>. It calls no other node.
 /// </summary>
-internal sealed class WideRanges(
+internal sealed class MultiRegionRanges(
     NodeOptions node,
     ReplicaHost host,
     MetaCache meta,
     TimeProvider time,
-    ILogger<WideRanges> logger
+    ILogger<MultiRegionRanges> logger
 ) : BackgroundLoop(time, logger)
 {
     /// <summary>The hints are saved in every other round.</summary>

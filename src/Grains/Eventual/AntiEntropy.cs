@@ -17,7 +17,7 @@ namespace GrainDb.Grains.Eventual;
 /// asked, and from time to time when they changed; lets replicas forget deleted keys; replaces lost replicas
 /// (<see cref="EventualReplacement"/>). A few comparisons at a time, each at a bounded rate.
 /// </summary>
-internal sealed class EventualCare(
+internal sealed class AntiEntropy(
     NodeOptions node,
     EventualHost host,
     EventualPartitions partitions,
@@ -30,7 +30,7 @@ internal sealed class EventualCare(
     EventualOptions options,
     HybridLogicalClock clock,
     TimeProvider time,
-    ILogger<EventualCare> logger
+    ILogger<AntiEntropy> logger
 ) : BackgroundLoop(time, logger)
 {
     /// <summary>Comparisons that this node leads at a time.</summary>
@@ -40,7 +40,7 @@ internal sealed class EventualCare(
     /// The same for partitions in several regions, whose comparisons mostly wait for the network. They have their own
     /// count, so that they delay no others.
     /// </summary>
-    private const int MaxFarAtOnce = 32;
+    private const int MaxMultiRegionAtOnce = 32;
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(200);
 
@@ -53,11 +53,11 @@ internal sealed class EventualCare(
     /// <summary>How often the tree of a replica is checked against its states, to notice silent errors.</summary>
     private static readonly TimeSpan VerifyInterval = TimeSpan.FromHours(6);
 
-    private readonly ConcurrentDictionary<RangeId, PartitionCare> _cares = new();
+    private readonly ConcurrentDictionary<RangeId, RepairSchedule> _schedules = new();
     private HashSet<string> _seen = new(StringComparer.Ordinal);
     private MetaSnapshot? _swept;
     private int _running;
-    private int _runningFar;
+    private int _runningMultiRegion;
 
     /// <summary>Has this node's replica compared with all others soon.</summary>
     /// <returns>False when this node has no replica.</returns>
@@ -65,7 +65,7 @@ internal sealed class EventualCare(
     {
         if (host.IdOf(partition) is null)
             return false;
-        CareOf(partition).Request();
+        ScheduleOf(partition).Request();
         return true;
     }
 
@@ -74,7 +74,7 @@ internal sealed class EventualCare(
     protected override async Task RoundAsync(CancellationToken stopping)
     {
         RequestForArrivals();
-        transport.TakeMissed().ForEach(partition => CareOf(partition).NoteMissed());
+        transport.TakeMissed().ForEach(partition => ScheduleOf(partition).NoteMissed());
         ForgetGone();
         Begin(stopping);
         await replacement.ReplaceLostAsync(stopping);
@@ -96,7 +96,7 @@ internal sealed class EventualCare(
         if (arrived.Count == 0)
             return;
         foreach (var partition in partitions.Own.Where(partition => partition.Range.Nodes.Any(arrived.Contains)))
-            CareOf(partition.Range.Id).Request();
+            ScheduleOf(partition.Range.Id).Request();
     }
 
     /// <summary>
@@ -107,11 +107,11 @@ internal sealed class EventualCare(
         if (meta.Current is not { } snapshot)
             return;
         foreach (
-            var partition in _cares.Keys.Where(partition =>
+            var partition in _schedules.Keys.Where(partition =>
                 snapshot.FindRange(partition) is null && host.IdOf(partition) is null
             )
         )
-            _cares.TryRemove(partition, out _);
+            _schedules.TryRemove(partition, out _);
         if (ReferenceEquals(snapshot, _swept))
             return;
         _swept = snapshot;
@@ -124,56 +124,60 @@ internal sealed class EventualCare(
         {
             if (
                 Volatile.Read(ref RunningLike(partition))
-                >= (partition.Configuration.Regions is null ? MaxAtOnce : MaxFarAtOnce)
+                >= (partition.Configuration.Regions is null ? MaxAtOnce : MaxMultiRegionAtOnce)
             )
                 continue;
-            var care = CareOf(partition.Range.Id);
+            var schedule = ScheduleOf(partition.Range.Id);
             if (partition.Range.On(node.Name) is null)
-                care.RequestNewcomer(
+                schedule.RequestNewcomer(
                     partition.On(node.Name)!.Id,
                     isIdle: host.FindOpen(partition.Range.Id) is null,
                     Time
                 );
-            if (!care.TryBegin(host.FindOpen(partition.Range.Id), options, Time))
+            if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), options, Time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
-            _ = Task.Run(() => LookAfterAsync(partition, care, stopping), CancellationToken.None);
+            _ = Task.Run(() => RepairAsync(partition, schedule, stopping), CancellationToken.None);
         }
     }
 
-    private async Task LookAfterAsync(EventualPartition partition, PartitionCare care, CancellationToken stopping)
+    private async Task RepairAsync(EventualPartition partition, RepairSchedule schedule, CancellationToken stopping)
     {
         try
         {
-            var isDone = await CompareAsync(partition, care, stopping);
-            care.End(
+            var isDone = await CompareAsync(partition, schedule, stopping);
+            schedule.End(
                 isDone,
                 isDone || !IsWhole(partition) ? PauseWhileAway : PauseAfterFailure,
                 again: !isDone && IsWhole(partition),
                 Time
             );
             if (isDone)
-                await ForgetAsync(partition, care, stopping);
+                await ForgetAsync(partition, schedule, stopping);
         }
         catch (Exception exception)
         {
-            care.End(isDone: false, PauseAfterFailure, again: true, Time);
+            schedule.End(isDone: false, PauseAfterFailure, again: true, Time);
             if (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
                 ReportFailure(exception);
         }
         finally
         {
-            care.Leave();
+            schedule.Leave();
             Interlocked.Decrement(ref RunningLike(partition));
         }
     }
 
-    private async Task<bool> CompareAsync(EventualPartition partition, PartitionCare care, CancellationToken stopping)
+    private async Task<bool> CompareAsync(
+        EventualPartition partition,
+        RepairSchedule schedule,
+        CancellationToken stopping
+    )
     {
         var (id, own) = (partition.Range.Id, partition.On(node.Name)!);
         if ((host.FindOpen(id) ?? await host.FindAsync(id, own.Id)) is not { } replica || replica.Id != own.Id)
             return false;
-        if (care.MayVerify(VerifyInterval, Time) && !replica.VerifyTree())
+        if (schedule.MayVerify(VerifyInterval, Time) && !replica.VerifyTree())
         {
             // A comparison would overlook differences. Opening the replica again makes the tree from its states.
             EventualHostLog.TreeWrong(Logger, id);
@@ -197,7 +201,7 @@ internal sealed class EventualCare(
         );
         if (!report.IsComplete)
             return false;
-        care.Agreed(before.LastLsn);
+        schedule.Agreed(before.LastLsn);
         host.FindSlot(id)?.LastAgreement = repair.LastAgreement;
         if (before.Standing.NeedsRepair && !replica.Standing.NeedsRepair)
             EventualHostLog.Repaired(Logger, id, replica.Id);
@@ -207,7 +211,7 @@ internal sealed class EventualCare(
     /// <summary>
     /// The partition's first replica leads the round, if all nodes are live: otherwise it would fail.
     /// </summary>
-    private async Task ForgetAsync(EventualPartition partition, PartitionCare care, CancellationToken stopping)
+    private async Task ForgetAsync(EventualPartition partition, RepairSchedule schedule, CancellationToken stopping)
     {
         var notAfter = clock.Now().Add(-options.TombstoneAge);
         if (
@@ -215,7 +219,7 @@ internal sealed class EventualCare(
             || !IsWhole(partition)
             || HasLeft(partition)
             || host.FindOpen(partition.Range.Id) is not { } replica
-            || !care.MayRound(options, Time)
+            || !schedule.MayRound(options, Time)
             || !replica.HasForgettable(notAfter)
         )
             return;
@@ -236,7 +240,7 @@ internal sealed class EventualCare(
     }
 
     private ref int RunningLike(EventualPartition partition) =>
-        ref partition.Configuration.Regions is null ? ref _running : ref _runningFar;
+        ref partition.Configuration.Regions is null ? ref _running : ref _runningMultiRegion;
 
     private bool IsWhole(EventualPartition partition) =>
         partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
@@ -245,5 +249,5 @@ internal sealed class EventualCare(
         meta.Current is { } snapshot
         && EventualPartitions.AwaitsHandOver(snapshot, partition.Range, name => live.Find(name) is not null);
 
-    private PartitionCare CareOf(RangeId partition) => _cares.GetOrAdd(partition, _ => new PartitionCare());
+    private RepairSchedule ScheduleOf(RangeId partition) => _schedules.GetOrAdd(partition, _ => new RepairSchedule());
 }

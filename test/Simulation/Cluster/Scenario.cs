@@ -1,9 +1,9 @@
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// Courses of events that chance alone finds too rarely; each is the way in which one error of the protocol shows.
+/// Scenarios of events that chance alone finds too rarely; each is the way in which one error of the protocol shows.
 /// </summary>
-internal enum Script
+internal enum Scenario
 {
     /// <summary>None: chance.</summary>
     None,

@@ -5,7 +5,7 @@ namespace GrainDb.Silo.Clustering;
 /// Orleans, so this one reads the same member by its id: the silo's address with its generation.
 /// </summary>
 [GenerateSerializer]
-internal sealed class SiloGreeting
+internal sealed class SiloHandshake
 {
     [Id(2)]
     public SiloAddress? Silo { get; set; }

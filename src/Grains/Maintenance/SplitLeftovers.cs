@@ -8,7 +8,7 @@ namespace GrainDb.Grains.Maintenance;
 /// these files. Under rules by prefix, that could bring keys into a region in which they must not be. So such a replica
 /// writes a checkpoint at once, and as the leader it adds no replica before.
 /// </summary>
-internal static class ForeignKeys
+internal static class SplitLeftovers
 {
     /// <summary>Whether a copy of the replica could have keys of another rule.</summary>
     public static bool WouldBeCopied(MetaSnapshot? snapshot, RangeReplica replica) =>

@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Failover;
 /// successor has its replicas, and needs it no more as an earlier copy. Every step can be repeated, so after a crash
 /// the node begins again at the first.
 /// </summary>
-internal sealed class FailoverCare(
+internal sealed class FailoverDriver(
     NodeOptions node,
     NodeStorage storage,
     ReplicaHost host,
@@ -25,7 +25,7 @@ internal sealed class FailoverCare(
     NodeResolutions resolutions,
     ReplacedReplicas replicas,
     TimeProvider time,
-    ILogger<FailoverCare> logger
+    ILogger<FailoverDriver> logger
 ) : BackgroundLoop(time, logger)
 {
     private const int MaxFilledAtOnce = 4;

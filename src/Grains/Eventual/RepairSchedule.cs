@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>Decides when one partition's replica on this node is compared next. One comparison at a time.</summary>
-internal sealed class PartitionCare
+internal sealed class RepairSchedule
 {
     private static readonly TimeSpan NewcomerPause = TimeSpan.FromSeconds(5);
 

@@ -1,7 +1,7 @@
 namespace GrainDb.Simulation.Eventual;
 
-/// <summary>Courses of events that chance alone finds too rarely; each is the way in which one error shows.</summary>
-internal enum EventualCourse
+/// <summary>Scenarios of events that chance alone finds too rarely; each is the way in which one error shows.</summary>
+internal enum EventualScenario
 {
     /// <summary>None: chance.</summary>
     None,

@@ -3,10 +3,10 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// The course <see cref="Script.LongCatchUp"/>. It runs once, and checks what the end of a run cannot, because by then
-/// all nodes are back: that a bare majority makes progress.
+/// The scenario <see cref="Scenario.LongCatchUp"/>. It runs once, and checks what the end of a run cannot, because by
+/// then all nodes are back: that a bare majority makes progress.
 /// </summary>
-internal sealed partial class ScriptRunner
+internal sealed partial class ScenarioRunner
 {
     private const int LookMilliseconds = 20;
 
@@ -29,7 +29,7 @@ internal sealed partial class ScriptRunner
         {
             if (!_cluster.AreClientsWorking)
             {
-                _cluster.World.Fail("the course needs logs that do not reach back, and a long snapshot");
+                _cluster.World.Fail("the scenario needs logs that do not reach back, and a long snapshot");
                 return;
             }
 
@@ -45,7 +45,7 @@ internal sealed partial class ScriptRunner
         var (lost, left) = _random.Next(2) == 0 ? (first, second) : (second, first);
         lost.Crash(disk => disk.AfterProcessKill());
         if (behind.NewestOf(_range)!.Replica.Log.LastLsn.Next >= FirstLsn(left))
-            _cluster.World.Fail("the course needs a voter that is still behind");
+            _cluster.World.Fail("the scenario needs a voter that is still behind");
         await ExpectServiceAsync(left, behind);
         lost.Start();
     }
