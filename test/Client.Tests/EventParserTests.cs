@@ -1,4 +1,4 @@
-using GrainDb.Client.Watching;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Client.Tests;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using GrainDb.Cli.Running;
-using GrainDb.Client.Wire;
+using GrainDb.Client;
 
 namespace GrainDb.Cli.Sagas;
 

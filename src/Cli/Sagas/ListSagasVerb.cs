@@ -2,7 +2,6 @@ using System.CommandLine;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Sagas;
 

@@ -3,7 +3,6 @@ using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Sagas;
 

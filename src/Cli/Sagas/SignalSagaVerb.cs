@@ -1,6 +1,6 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
-using GrainDb.Client.Wire;
+using GrainDb.Client;
 
 namespace GrainDb.Cli.Sagas;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
-using GrainDb.Client.Wire;
 
 namespace GrainDb.Cli.Sagas;
 

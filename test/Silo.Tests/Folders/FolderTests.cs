@@ -16,12 +16,26 @@ public sealed class FolderTests
     [InlineData("Api")]
     [InlineData("Silo")]
     [InlineData("Cli")]
-    public void No_folders_use_each_other_in_a_circle(string project)
+    [InlineData("Client")]
+    public void Each_folder_uses_only_those_that_the_architecture_lists_below_it(string project)
     {
         var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));
+        var rows = ReadTable(project);
 
         Assert.NotEmpty(uses.All);
-        Assert.True(uses.FindCycle() is [], string.Join('\n', uses.FindCycle()));
+        // The client's public types lie in its root for their namespace. They use its folders, which use them.
+        if (project != "Client")
+            Assert.True(uses.FindCycle() is [], string.Join('\n', uses.FindCycle()));
+        Assert.Equal(uses.Folders.Order(StringComparer.Ordinal), rows.Keys.Order(StringComparer.Ordinal));
+        string[] upwards =
+        [
+            .. uses
+                .Pairs.Where(use =>
+                    rows.TryGetValue(use.From, out var from) && rows.TryGetValue(use.To, out var to) && to <= from
+                )
+                .Select(use => uses.Describe(use.From, use.To)),
+        ];
+        Assert.True(upwards is [], string.Join('\n', upwards));
     }
 
     [Fact]
@@ -56,6 +70,15 @@ public sealed class FolderTests
             .Append(usings)
             .Select(file => (Path.GetRelativePath(directory, file).Replace('\\', '/'), File.ReadAllText(file)));
     }
+
+    /// <summary>The row of each folder in the project's table.</summary>
+    private static Dictionary<string, int> ReadTable(string project) =>
+        File.ReadLines(Path.Combine(RepositoryDirectory(), "docs", "ARCHITECTURE.md"))
+            .SkipWhile(line => line != $"| `src/{project}` | |")
+            .Skip(2)
+            .TakeWhile(line => line.Length > 0)
+            .SelectMany((line, row) => line.Split('|')[1].Split(',').Select(name => (name.Trim(' ', '`'), row)))
+            .ToDictionary(StringComparer.Ordinal);
 
     private static string RepositoryDirectory([CallerFilePath] string file = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(file)!, "../../.."));

@@ -1,6 +1,4 @@
-using GrainDb.Client.Http;
-
-namespace GrainDb.Client.Watching;
+namespace GrainDb.Client.Http;
 
 /// <summary>An open stream of events.</summary>
 internal sealed class EventStream : IDisposable

@@ -1,4 +1,4 @@
-namespace GrainDb.Client.Watching;
+namespace GrainDb.Client.Http;
 
 /// <summary>A server-sent event.</summary>
 /// <param name="Id">The cursor to continue from.</param>

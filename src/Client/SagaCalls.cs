@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using GrainDb.Client.Http;
 
-namespace GrainDb.Client.Wire;
+namespace GrainDb.Client;
 
 /// <summary>A page of sagas.</summary>
 internal sealed record SagaPage(List<SagaListItem> Items, string? Cursor);
