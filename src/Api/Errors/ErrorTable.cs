@@ -176,7 +176,7 @@ internal static class ErrorTable
             "keyspace_exists",
             409,
             "The keyspace exists with another configuration",
-            "PATCH changes replicationFactor, retention and defaultIsolation. The rest is fixed at creation."
+            "PATCH changes replicationFactor, retention, defaultIsolation and regions. The rest is fixed at creation."
         ),
         NotApplied(
             ErrorCode.SnapshotTooOld,
