@@ -20,13 +20,13 @@ public sealed class ControlTests
 
     [Theory]
     [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
-    [InlineData(nameof(ControlFaults.CountSeconds), 1, "a paused node suspects")]
-    [InlineData(nameof(ControlFaults.NeverStepDown), 1, "does not serve within")]
+    [InlineData(nameof(ControlFaults.CountSeconds), 2, "a paused node suspects")]
+    [InlineData(nameof(ControlFaults.NeverStepDown), 4, "does not serve within")]
     [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 4, "does not serve within")]
     [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]
-    [InlineData(nameof(ControlFaults.StaleCatalog), 1, "than one handover")]
+    [InlineData(nameof(ControlFaults.StaleCatalog), 2, "than one handover")]
     [InlineData(nameof(ControlFaults.NoBackoff), 1, "twice in one back-off")]
-    [InlineData(nameof(ControlFaults.NoTransferGrace), 1, "against its transferee")]
+    [InlineData(nameof(ControlFaults.NoTransferGrace), 2, "against its transferee")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(ControlFaults), error);

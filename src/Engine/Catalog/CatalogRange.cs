@@ -1,4 +1,3 @@
-using GrainDb.Interfaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 

@@ -398,6 +398,6 @@ internal sealed class MetaSnapshot
 
         return catalog is { } found
             ? new MetaSnapshot(found.Version, found.Row, known)
-            : throw new InvalidDataException("the catalog has no catalog row");
+            : throw new InvalidDataException("the catalog lacks its row 'catalog'");
     }
 }

@@ -18,7 +18,7 @@ internal enum ElectionReason
     /// <summary>This node is the first in the range's order that can lead.</summary>
     Preferred,
 
-    /// <summary>The leader's node had no room for writes.</summary>
+    /// <summary>The leader's disk was full.</summary>
     LeaderFull,
 
     /// <summary>The leader's node is stopping.</summary>

@@ -10,6 +10,8 @@ internal sealed class HealthView(ImmutableDictionary<string, NodeVerdict> nodes)
 
     public bool IsAnySuspected { get; } = nodes.Values.Any(node => node.IsSuspected);
 
+    public bool IsAnyCutOff { get; } = nodes.Values.Any(node => node.IsCutOff);
+
     /// <summary>An unknown node is dead.</summary>
     public NodeVerdict this[string node] => Nodes.GetValueOrDefault(node);
 

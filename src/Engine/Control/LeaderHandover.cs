@@ -31,13 +31,13 @@ internal sealed class LeaderHandover(
     }
 
     /// <summary>An operator's handover. It does not happen if the transferee does not catch up in time.</summary>
-    /// <returns>Whether the leader still leads.</returns>
+    /// <returns>Whether the leadership has ended.</returns>
     public async Task<bool> TransferAsync(RangeLeader leader, string transferee, CancellationToken cancellationToken)
     {
         if (!await CatchesUpAsync(leader, transferee, options.TransferTimeout, cancellationToken))
-            return !leader.IsStopped;
+            return leader.IsStopped;
         await RunAsync(leader, transferee, ElectionReason.Operator, cancellationToken);
-        return false;
+        return true;
     }
 
     /// <summary>The handover of a node that stops. It asks one transferee after the other, at least one.</summary>

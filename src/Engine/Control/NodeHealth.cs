@@ -9,6 +9,9 @@ namespace GrainDb.Engine.Control;
 /// <param name="lostAfter">How long a member is dead before it is lost.</param>
 internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan lostAfter)
 {
+    /// <summary>A driver that runs out of memory may never report the end of a ping.</summary>
+    private const int RoundsUntilNextPing = 20;
+
     private readonly SortedDictionary<string, Watched> _nodes = new(StringComparer.Ordinal);
     private TimeSpan? _lastRound;
 
@@ -83,7 +86,7 @@ internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan l
         }
     }
 
-    /// <summary>A node that hangs gets one ping at a time, so that calls to it do not pile up.</summary>
+    /// <summary>A node that hangs gets few pings, so that calls to it do not pile up.</summary>
     private List<NodePing> OnRound(TimeSpan now)
     {
         var rounds = ControlFaults.CountSeconds ? (int)((now - (_lastRound ?? now)) / options.PingInterval) : 1;
@@ -94,7 +97,7 @@ internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan l
             if (name == self || node is not { DeadSince: null, IsRemote: false, Run: { } run })
                 continue;
             run.Unanswered += rounds;
-            if (!run.IsPinged)
+            if (!run.IsPinged || run.Unanswered % RoundsUntilNextPing == 0)
                 pings.Add(new NodePing(name, run.Instance));
             run.IsPinged = true;
         }

@@ -1,5 +1,3 @@
-using GrainDb.Engine.Replication;
-
 namespace GrainDb.Engine.Control;
 
 /// <summary>
@@ -49,7 +47,7 @@ internal sealed class RangeSupervisor(ControlOptions options)
         if (replica.State == LeaderState.Leading || replica.LeaseOverFor < TimeSpan.Zero)
             _hasCampaigned = false;
         if (facts.Health.IsCutOff(replica.Voters))
-            return replica.State is LeaderState.None or LeaderState.Following ? null : new SupervisorEffect.Abandon();
+            return replica.State is LeaderState.None or LeaderState.Following ? null : new SupervisorEffect.StepDown();
         if (now - _lastAction < options.ActionPause)
             return null;
 
@@ -63,6 +61,7 @@ internal sealed class RangeSupervisor(ControlOptions options)
         };
         if (effect is not null)
             _lastAction = now;
+        _isStepRunning |= effect is SupervisorEffect.RunJobStep;
         return effect;
     }
 
@@ -73,7 +72,6 @@ internal sealed class RangeSupervisor(ControlOptions options)
             return ControlFaults.StaleCatalog ? handover : new SupervisorEffect.ReadCatalog();
         if (due == DueStep.None || _isStepRunning)
             return null;
-        _isStepRunning = true;
         return new SupervisorEffect.RunJobStep();
     }
 
@@ -113,6 +111,6 @@ internal sealed class RangeSupervisor(ControlOptions options)
             .Health.Rank(facts.Nodes.Where(node => node == facts.Self || node != except))
             .ToList()
             .IndexOf(facts.Self);
-        return place >= 0 && waited > turn * (facts.Replica.IsFull ? place + facts.Order.Length : place);
+        return place >= 0 && waited > turn * (facts.Replica.IsPaused ? place + facts.Order.Length : place);
     }
 }

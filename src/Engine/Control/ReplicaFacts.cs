@@ -9,7 +9,7 @@ internal sealed record ReplicaFacts
 {
     public LeaderState State { get; init; }
 
-    /// <summary>The voters in the replica's log.</summary>
+    /// <summary>The voters in the replica's log, if this node leads or a region is cut off.</summary>
     public ReplicaDescriptor[] Voters { get; init; } = [];
 
     /// <summary>The node that the replica followed last.</summary>
@@ -21,8 +21,11 @@ internal sealed record ReplicaFacts
     /// <summary>How long ago the last lease that the replica granted has ended; negative while it runs.</summary>
     public TimeSpan LeaseOverFor { get; init; }
 
-    /// <summary>A leader's node has no room for writes, or a follower's has no memory to apply them.</summary>
-    public bool IsFull { get; init; }
+    /// <summary>A leader's disk is full.</summary>
+    public bool IsDiskFull { get; init; }
+
+    /// <summary>A follower whose leader is silent has no memory to apply records.</summary>
+    public bool IsPaused { get; init; }
 
     /// <summary>A leader's followers that have all records, and room on their disks.</summary>
     public ReplicaDescriptor[] CaughtUp { get; init; } = [];
@@ -30,33 +33,45 @@ internal sealed record ReplicaFacts
     /// <summary>Those of <see cref="CaughtUp"/> whose memory is full.</summary>
     public ReplicaDescriptor[] WithFullMemory { get; init; } = [];
 
+    /// <summary>Does not take a healthy follower's gate: one replica that loads must not delay all ranges.</summary>
     /// <param name="replica">Null if it is not in memory.</param>
     /// <param name="leader">The leader or candidate on it; null if there is none.</param>
-    public static ReplicaFacts Of(ReplicaAcceptor? replica, RangeLeader? leader)
+    /// <param name="health">The node's view of all nodes.</param>
+    public static ReplicaFacts Of(ReplicaAcceptor? replica, RangeLeader? leader, HealthView health)
     {
         if (replica is null)
             return new();
-        var configuration = replica.Configuration;
-        ReplicaDescriptor[] caughtUp = leader is null
-            ? []
-            : [.. configuration.Members.Where(member => leader.IsCaughtUp(member.Id))];
+        if (leader is { IsStopped: false, HasLease: true })
+            return OfLeader(leader);
         return new()
         {
             State = leader switch
             {
                 null => replica.ExpectsLeader ? LeaderState.Following : LeaderState.None,
                 { IsStopped: true } => LeaderState.Stopping,
-                { HasLease: true } => LeaderState.Leading,
                 { ShouldGiveUp: true } => LeaderState.WithoutQuorum,
                 _ => LeaderState.Unconfirmed,
             },
-            Voters = configuration.Voters,
+            Voters = health.IsAnyCutOff ? replica.Configuration.Voters : [],
             LeaderNode = replica.LeaderNode,
             Transferee = replica is { ExpectsLeader: false, Transferee: { Length: > 0 } named } ? named : null,
             LeaseOverFor = replica.LeaseOverFor,
-            IsFull = leader is null ? replica.IsPaused : leader.FullReason is not null,
+            IsPaused =
+                leader is null && replica.ExpectsLeader && replica.LeaseOverFor > TimeSpan.Zero && replica.IsPaused,
+        };
+    }
+
+    private static ReplicaFacts OfLeader(RangeLeader leader)
+    {
+        var configuration = leader.Configuration;
+        ReplicaDescriptor[] caughtUp = [.. configuration.Members.Where(member => leader.IsCaughtUp(member.Id))];
+        return new()
+        {
+            State = LeaderState.Leading,
+            Voters = configuration.Voters,
+            IsDiskFull = leader.FullReason is not null,
             CaughtUp = caughtUp,
-            WithFullMemory = Array.FindAll(caughtUp, member => leader!.IsMemoryFull(member.Id)),
+            WithFullMemory = Array.FindAll(caughtUp, member => leader.IsMemoryFull(member.Id)),
         };
     }
 }

@@ -1,5 +1,3 @@
-using GrainDb.Engine.Replication;
-
 namespace GrainDb.Engine.Control;
 
 /// <summary>What a <see cref="RangeSupervisor"/> tells its driver to do.</summary>
@@ -11,11 +9,8 @@ internal abstract record SupervisorEffect
     /// <summary>Step down, and ask this node to campaign.</summary>
     public sealed record HandOver(string Node, ElectionReason Reason) : SupervisorEffect;
 
-    /// <summary>Step down without a transferee.</summary>
-    public sealed record StepDown : SupervisorEffect;
-
     /// <summary>Step down, and answer the waiting requests at once, because no quorum will.</summary>
-    public sealed record Abandon : SupervisorEffect;
+    public sealed record StepDown : SupervisorEffect;
 
     /// <summary>Read the catalog from its leader. If that fails, report nothing.</summary>
     public sealed record ReadCatalog : SupervisorEffect;

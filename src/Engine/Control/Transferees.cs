@@ -10,7 +10,7 @@ internal static class Transferees
     {
         var (node, reason) = facts switch
         {
-            { Replica.IsFull: true } => (FindWithRoom(facts), ElectionReason.LeaderFull),
+            { Replica.IsDiskFull: true } => (FindWithRoom(facts), ElectionReason.LeaderFull),
             { MoveTarget: { } target } => (FindStaying(facts, target, mustWait), ElectionReason.Move),
             _ => (FindPreferred(facts, mustWait), ElectionReason.Preferred),
         };

@@ -59,6 +59,7 @@ internal sealed class RangeMaintenance(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
+                CountFailures(1);
                 RangeMaintenanceLog.CollectionFailed(Logger, exception, slot.Range);
             }
         }

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
-using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -36,6 +35,9 @@ internal sealed class SupervisorDriver(
     /// <summary>Spreads the elections of ranges that are always led, after a start of all nodes.</summary>
     private const int MaxColdCampaignsPerRound = 32;
 
+    /// <summary>Allocated once, because a step may end for lack of memory.</summary>
+    private static readonly SupervisorInput StepEnded = new SupervisorInput.JobStepEnded();
+
     private (MetaSnapshot? Of, HashSet<RangeId> Ranges) _alwaysLed = (null, []);
     private int _coldCampaigns;
 
@@ -69,7 +71,7 @@ internal sealed class SupervisorDriver(
             switch (supervisors.Step(range, new SupervisorInput.Tick(facts, due)))
             {
                 case SupervisorEffect.Campaign campaign:
-                    Campaign(range, campaign);
+                    CampaignAsync(range, campaign).Ignore();
                     break;
                 case SupervisorEffect.RunJobStep:
                     await RunStepAsync(range, step!, stopping);
@@ -81,10 +83,8 @@ internal sealed class SupervisorDriver(
                     await HandOverAsync(leader!, next, stopping);
                     break;
                 case SupervisorEffect.StepDown:
-                    ReplicaHostLog.GivingUp(Logger, range);
-                    await leader!.DisposeAsync();
-                    break;
-                case SupervisorEffect.Abandon:
+                    if (facts.Replica.State == LeaderState.WithoutQuorum)
+                        ReplicaHostLog.GivingUp(Logger, range);
                     leader!.SkipDrain();
                     if (!leader.IsStopped)
                         await leader.DisposeAsync();
@@ -102,13 +102,16 @@ internal sealed class SupervisorDriver(
         : readers.FindWork(leader) is { } change ? (DueStep.Readers, change)
         : default;
 
-    private void Campaign(RangeId range, SupervisorEffect.Campaign campaign)
+    private async Task CampaignAsync(RangeId range, SupervisorEffect.Campaign campaign)
     {
         if (campaign.Reason == ElectionReason.AlwaysLed)
             _coldCampaigns++;
         else if (!campaign.IsRepeated)
             ReplicaHostLog.Standing(Logger, range);
-        grains.AskToCampaignAsync(range, node.Name, campaign.Reason).Ignore();
+        var isElected = await grains.AskToCampaignAsync(range, node.Name, campaign.Reason);
+        // Later voters of 0.2.0 take no turn for a range of sagas. The range's grain tries one node after the other.
+        if (!isElected && campaign.Reason == ElectionReason.AlwaysLed)
+            await grains.DemandLeaderAsync(range, campaign.Reason);
     }
 
     private async Task RunStepAsync(RangeId range, Func<CancellationToken, Task> step, CancellationToken stopping)
@@ -119,7 +122,7 @@ internal sealed class SupervisorDriver(
         }
         finally
         {
-            supervisors.Step(range, new SupervisorInput.JobStepEnded());
+            supervisors.Step(range, StepEnded);
         }
     }
 

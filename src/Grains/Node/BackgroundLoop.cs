@@ -100,7 +100,8 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
             LogFailure(exception);
     }
 
-    private void CountFailures(int count) =>
+    /// <summary>A round calls this for a failure that it logs itself.</summary>
+    protected void CountFailures(int count) =>
         Failures.Add(count, new KeyValuePair<string, object?>("loop", GetType().Name));
 
     private Task StartAsync(CancellationToken cancellationToken)

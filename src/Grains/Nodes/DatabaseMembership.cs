@@ -62,7 +62,7 @@ internal sealed class DatabaseMembership(
 
     protected override void OnStopping() => _notReady = "the node is stopping";
 
-    protected override TimeSpan Period => IsJoining ? RoundWhileJoining : RoundWhenJoined;
+    protected override TimeSpan Period => IsJoining ? Continuous : RoundWhenJoined;
 
     protected override bool BeginsAtOnce => true;
 
@@ -91,7 +91,9 @@ internal sealed class DatabaseMembership(
         if (notReady != _notReady)
             DatabaseMembershipLog.Changed(Logger, notReady ?? "ready");
         _notReady = notReady;
-        if (!IsJoining)
+        if (IsJoining)
+            await Task.Delay(RoundWhileJoining, Time, stopping);
+        else
             _firstReady.TrySetResult();
     }
 

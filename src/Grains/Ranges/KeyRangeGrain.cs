@@ -33,7 +33,7 @@ internal sealed class KeyRangeGrain(
     LiveNodes live,
     HealthMonitor health,
     MetaCache meta
-) : LeaderOperations, IKeyRangeGrain
+) : LeaderOperations, IKeyRangeGrain, IGrainMigrationParticipant
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -44,6 +44,7 @@ internal sealed class KeyRangeGrain(
     private static readonly TimeSpan MoveAfter = TimeSpan.FromMilliseconds(100);
 
     private Task _campaigning = Task.CompletedTask;
+    private ElectionReason _reason = ElectionReason.Request;
     private RangeLeader? _leader;
     private Failure? _failure;
     private string? _suggestedLeader;
@@ -66,6 +67,19 @@ internal sealed class KeyRangeGrain(
         await _campaigning;
         if (_leader is not null)
             await host.ReleaseAsync(_leader, GrainContext);
+    }
+
+    /// <summary>A migration does not carry the request context.</summary>
+    public void OnDehydrate(IDehydrationContext dehydrationContext) =>
+        dehydrationContext.TryAddValue(Elections.ReasonKey, _reason.ToString());
+
+    public void OnRehydrate(IRehydrationContext rehydrationContext)
+    {
+        if (
+            rehydrationContext.TryGetValue(Elections.ReasonKey, out string? name)
+            && Enum.TryParse<ElectionReason>(name, out var reason)
+        )
+            _reason = reason;
     }
 
     public async Task TransferLeaderAsync(string target)
@@ -122,8 +136,8 @@ internal sealed class KeyRangeGrain(
     /// </summary>
     private async Task CampaignAsync()
     {
-        var reason = Elections.TakeReason(Range, otherwise: ElectionReason.Request);
-        var result = await campaign.RunAsync(Range, reason, GrainContext);
+        _reason = Elections.TakeReason(Range, otherwise: _reason);
+        var result = await campaign.RunAsync(Range, _reason, GrainContext);
         (_leader, _failure, _suggestedLeader) = (result.Leader, result.Failure, result.SuggestedLeader);
         if (_leader is not null)
             return;
@@ -132,12 +146,12 @@ internal sealed class KeyRangeGrain(
             : null;
         if (transferee is not null && live.IsRemote(transferee))
             // No activation moves to the Orleans cluster of another region.
-            GrainFactory.AskToCampaignAsync(Range, transferee, reason).Ignore();
+            GrainFactory.AskToCampaignAsync(Range, transferee, _reason).Ignore();
         var next = transferee is null ? null : live.FindInRegion(transferee);
         this.RegisterGrainTimer(
             _ =>
             {
-                Leave(next, reason);
+                Leave(next);
                 return Task.CompletedTask;
             },
             next is null ? RetryAfter : MoveAfter,
@@ -159,17 +173,11 @@ internal sealed class KeyRangeGrain(
     /// A grain whose range is on other nodes must migrate. If it only ended, the next caller that has its old place
     /// cached would activate it here again.
     /// </summary>
-    private void Leave(SiloAddress? next, ElectionReason reason)
+    private void Leave(SiloAddress? next)
     {
         if (next is null)
             DeactivateOnIdle();
         else
-            GrainContext.Migrate(
-                new Dictionary<string, object>
-                {
-                    [IPlacementDirector.PlacementHintKey] = next,
-                    [Elections.ReasonKey(Range)] = reason.ToString(),
-                }
-            );
+            GrainContext.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = next });
     }
 }

@@ -52,7 +52,7 @@ internal sealed class RangeLeaderGrain(
         if (
             local.Find(_range) is { } leader
             && heir != node.Name
-            && await handover.TransferAsync(leader, heir, CancellationToken.None)
+            && !await handover.TransferAsync(leader, heir, CancellationToken.None)
         )
             throw new GrainDbException(
                 Failure.NotApplied(

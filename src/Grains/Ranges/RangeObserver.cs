@@ -14,7 +14,12 @@ internal sealed class RangeObserver(NodeOptions node, ReplicaHost host, MetaCach
     /// <param name="range">The range.</param>
     /// <param name="leader">The leader or candidate on this node for which the caller acts; null for none.</param>
     public RangeFacts Observe(RangeId range, RangeLeader? leader) =>
-        new(node.Name, meta.Find(range)?.Replicas ?? [], ReplicaFacts.Of(host.FindOpen(range), leader), health.View)
+        new(
+            node.Name,
+            meta.Find(range)?.Replicas ?? [],
+            ReplicaFacts.Of(host.FindOpen(range), leader, health.View),
+            health.View
+        )
         {
             IsDraining = host.IsLeaving,
             MoveTarget = meta.Current?.FindMove(range) is { IsReached: false } move ? move.Target : null,

@@ -79,6 +79,7 @@ internal sealed class SplitFilling(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
+                CountFailures(1);
                 SplitFillingLog.NotFilled(Logger, split.Head.Right, range, exception.Message);
                 pause = PauseAfterFailure;
             }

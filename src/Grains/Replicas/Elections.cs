@@ -10,10 +10,15 @@ namespace GrainDb.Grains.Replicas;
 /// </summary>
 internal static class Elections
 {
+    /// <summary>
+    /// The value names the range too, because placing one range can start an election of the catalog.
+    /// </summary>
+    public const string ReasonKey = "graindb.election";
+
     /// <summary>Activates the range's grain wherever the ring places it. It campaigns unless a leader serves.</summary>
     public static async Task DemandLeaderAsync(this IGrainFactory grains, RangeId range, ElectionReason reason)
     {
-        RequestContext.Set(ReasonKey(range), reason.ToString());
+        RequestContext.Set(ReasonKey, $"{range}:{reason}");
         await grains.GetGrain<IKeyRangeGrain>(range.Value).WakeAsync();
     }
 
@@ -25,18 +30,17 @@ internal static class Elections
         ElectionReason reason
     )
     {
-        RequestContext.Set(ReasonKey(range), reason.ToString());
+        RequestContext.Set(ReasonKey, $"{range}:{reason}");
         return await grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, node).ToString()).StandAsync();
     }
 
     /// <summary>Removes the caller's reason from the context. The new leader's messages would all carry it.</summary>
     public static ElectionReason TakeReason(RangeId range, ElectionReason otherwise)
     {
-        var name = RequestContext.Get(ReasonKey(range)) as string;
-        RequestContext.Remove(ReasonKey(range));
-        return Enum.TryParse<ElectionReason>(name, out var reason) ? reason : otherwise;
+        var parts = (RequestContext.Get(ReasonKey) as string)?.Split(':');
+        RequestContext.Remove(ReasonKey);
+        return parts is [var id, var name] && id == $"{range}" && Enum.TryParse<ElectionReason>(name, out var reason)
+            ? reason
+            : otherwise;
     }
-
-    /// <summary>Names the range, because placing one range can start an election of the catalog.</summary>
-    public static string ReasonKey(RangeId range) => $"graindb.election.{range}";
 }

@@ -56,6 +56,7 @@ internal sealed class LeaderTicks(
             }
             catch (Exception exception)
             {
+                CountFailures(1);
                 ReplicaHostLog.TickFailed(Logger, exception, leader.Range); // the other leaders need their ticks
             }
         }

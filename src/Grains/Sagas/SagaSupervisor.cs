@@ -123,6 +123,7 @@ internal sealed class SagaSupervisor(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
+                CountFailures(1);
                 SagasLog.NotSupervised(Logger, exception, range.Id);
             }
         }

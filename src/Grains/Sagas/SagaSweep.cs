@@ -65,6 +65,7 @@ internal sealed class SagaSweep(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
+                CountFailures(1);
                 SagasLog.NotSwept(Logger, exception, range.Id);
             }
         }

@@ -45,6 +45,7 @@ internal sealed class TransactionRecoveries(
             catch (Exception exception)
                 when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
             {
+                CountFailures(1);
                 TransactionsLog.NotRecovered(Logger, exception, report.Transaction);
             }
             finally

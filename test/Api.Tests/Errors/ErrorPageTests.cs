@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using GrainDb.Api.Errors;
-using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Api.Tests.Errors;
 

@@ -160,32 +160,35 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     }
 
     [Theory]
-    [InlineData(nameof(ElectionReason.Collection))]
-    [InlineData(nameof(ElectionReason.Operator))]
-    public async Task A_new_leader_logs_why_another_node_has_asked_for_it(string name)
+    [InlineData(nameof(ElectionReason.Collection), false)]
+    [InlineData(nameof(ElectionReason.Repair), true)]
+    [InlineData(nameof(ElectionReason.Operator), false)]
+    public async Task A_new_leader_logs_why_another_node_has_asked_for_it(string name, bool firstRefuses)
     {
         var range = await WatchedRange.CreateAsync(_cluster, $"for-{name.ToLowerInvariant()}");
         var (first, reason) = (range.Order[0], Enum.Parse<ElectionReason>(name));
         var grains = _cluster.Service<IGrainFactory>(range.Order[1]);
         await range.Host(first).UnloadAsync(range.Id, TestContext.Current.CancellationToken);
 
+        range.Host(first).IsLeaving = firstRefuses;
         await (
             reason == ElectionReason.Operator
                 ? grains.AskToCampaignAsync(range.Id, $"Silo_{first}", reason)
                 : grains.DemandLeaderAsync(range.Id, reason)
         );
 
-        Assert.Null(RequestContext.Get(Elections.ReasonKey(range.Id)));
+        Assert.Null(RequestContext.Get(Elections.ReasonKey));
         await _cluster.UntilAsync(() =>
             Task.FromResult(
                 _cluster
-                    .Nodes[first]
+                    .Nodes[range.Order[firstRefuses ? 1 : 0]]
                     .Events.Events.Any(logged =>
                         logged.Message.StartsWith($"range {range.Id}: leading", StringComparison.Ordinal)
                         && logged.Message.EndsWith($"(cause: {name})", StringComparison.Ordinal)
                     )
             )
         );
+        range.Host(first).IsLeaving = false;
     }
 
     private static async Task<WriteResult> PutAtAllAsync(WatchedRange range, Interfaces.Keys.IKeyValueStore keys) =>

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Control;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 
@@ -96,6 +97,10 @@ public sealed class NodeHealthTests
         );
         Assert.Empty(Round());
     }
+
+    [Fact]
+    public void A_ping_whose_end_is_never_reported_is_sent_again() =>
+        Assert.Equal([1, 20, 40], Enumerable.Range(1, 40).Where(_ => Round().Count > 0).ToList());
 
     private void Silence()
     {

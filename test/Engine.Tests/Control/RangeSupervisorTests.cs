@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Replicas;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Control;
 
-/// <summary>The range's order is a, b, c. Unless a test says otherwise, c leads, and both others are caught up.</summary>
+/// <summary>
+/// The range's order is a, b, c. Unless a test says otherwise, c leads, and both others are caught up.
+/// </summary>
 public sealed class RangeSupervisorTests
 {
     private static readonly ReplicaDescriptor[] Voters =
@@ -40,7 +43,7 @@ public sealed class RangeSupervisorTests
         {
             State = LeaderState.Following,
             LeaderNode = "a",
-            IsFull = isFull,
+            IsPaused = isFull,
             LeaseOverFor = TimeSpan.FromMilliseconds(milliseconds),
         };
         Assert.Null(Tick(Facts));
@@ -97,7 +100,7 @@ public sealed class RangeSupervisorTests
     public void A_full_leader_passes_over_a_dead_follower_that_had_everything()
     {
         Set("a", default);
-        Assert.Equal("b", Transferee(Facts with { Replica = _replica with { IsFull = true } }));
+        Assert.Equal("b", Transferee(Facts with { Replica = _replica with { IsDiskFull = true } }));
     }
 
     [Fact]
@@ -124,7 +127,7 @@ public sealed class RangeSupervisorTests
         Set("a", new() { IsCutOff = true });
         Assert.IsType<SupervisorEffect.ReadCatalog>(Tick(Facts));
         Set("b", new() { IsCutOff = true });
-        Assert.IsType<SupervisorEffect.Abandon>(Tick(Facts, after: 0));
+        Assert.IsType<SupervisorEffect.StepDown>(Tick(Facts, after: 0));
     }
 
     private void Set(string node, NodeVerdict verdict) => _nodes = _nodes.SetItem(node, verdict);

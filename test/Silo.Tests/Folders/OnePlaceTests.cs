@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Xunit;
 
 namespace GrainDb.Silo.Tests.Folders;
 

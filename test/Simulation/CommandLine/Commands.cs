@@ -46,7 +46,7 @@ internal static class Commands
           --tiny             every run has tiny bounds; --no-tiny: none has. With --variant none has, unless you say so
           --expiries         in every run a feed follows keys that expire; --no-expiries: in none
           --histories        in every run a client reads histories; --no-histories: in none. Likewise with --variant
-          --regions          three regions with readers, delays and cuts between them; no scenario, and no joins or drains
+          --regions          three regions with readers, delays and cuts between them; no scenario, joins or drains
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
         """;
 

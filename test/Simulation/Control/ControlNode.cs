@@ -90,7 +90,7 @@ internal sealed class ControlNode : IHandoverHost
     public void DemandLeader(RangeId range, ElectionReason reason) => _node.Trace($"demands a leader: {reason}");
 
     private RangeFacts Facts(RangeLeader? leader) =>
-        new(Name, _order, ReplicaFacts.Of(_node.NewestOf(_cluster.Range), leader), Health)
+        new(Name, _order, ReplicaFacts.Of(_node.NewestOf(_cluster.Range), leader, Health), Health)
         {
             IsDraining = IsDraining,
             IsAlwaysLed = true,
@@ -149,7 +149,8 @@ internal sealed class ControlNode : IHandoverHost
                 await _handover.RunAsync(leader!, next.Node, next.Reason, CancellationToken.None);
                 break;
             case SupervisorEffect.StepDown:
-                await leader!.DisposeAsync();
+                leader!.SkipDrain();
+                await leader.DisposeAsync();
                 break;
             default:
                 _cluster.World.Fail($"{Name} wants {effect}, although there are no regions and no jobs");
@@ -161,8 +162,7 @@ internal sealed class ControlNode : IHandoverHost
     {
         if (CampaignGate.Check(Facts(Leader), isChosen, Options) is not null)
             return false;
-        if (IsDraining)
-            _cluster.World.Fail($"{Name} campaigns while it drains");
+
         var turn = await EnterAsync();
         if (Leader is not { IsStopped: false, HoldsRange: true })
         {

@@ -88,6 +88,7 @@ internal sealed class ControlRun
         Expect(_cluster.Leading is { } leading && leading != node.Name, "a drain leaves no other leader");
         node.GetRequest();
         _cluster.Wait(TimeSpan.FromSeconds(2));
+        Expect(_cluster.Campaigns.TrueForAll(each => each.Node != node.Name), "a node campaigns while it drains");
         Expect(_cluster.Handovers is [], "a leader hands over during a drain");
         _cluster.Restart(node.Name);
     }

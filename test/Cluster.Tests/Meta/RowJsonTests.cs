@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Engine.Catalog;
 
-namespace GrainDb.Engine.Tests.Catalog;
+namespace GrainDb.Cluster.Tests.Meta;
 
 /// <summary>
 /// The catalog stores its rows as JSON, so the names of their members and enum values are a format. A rename would
@@ -13,7 +13,7 @@ public sealed class RowJsonTests
     [Fact]
     public void Every_row_has_the_members_that_are_listed()
     {
-        var path = Path.Combine(Repository.Root, "test", "Engine.Tests", "Catalog", "RowJson.txt");
+        var path = Path.Combine(Repository.Root, "test", "Cluster.Tests", "Meta", "RowJson.txt");
         string[] lines =
         [
             .. typeof(MetaRowsJson)
