@@ -23,7 +23,7 @@ internal sealed partial class ScenarioRunner
         _cluster = cluster;
         _range = cluster.Ranges[0];
         _director = _range.Director;
-        _random = cluster.World.NewRandom("scenario");
+        _random = cluster.World.NewRandom("script");
         _process = new SimulatedProcess(cluster.World, "scenario", _random);
         if (cluster.Profile.Scenario == Scenario.LongCatchUp)
             _process.Start(LongCatchUpAsync);

@@ -16,7 +16,7 @@ internal sealed class EventualScenarios
     public EventualScenarios(EventualCluster cluster)
     {
         _cluster = cluster;
-        _random = cluster.World.NewRandom("scenario");
+        _random = cluster.World.NewRandom("course");
         _process = new SimulatedProcess(cluster.World, "scenario", _random);
         if (
             cluster.Profile.Scenario
