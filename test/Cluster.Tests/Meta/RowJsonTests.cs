@@ -37,7 +37,8 @@ public sealed class RowJsonTests
             : info
                 .Properties.Where(member => member.Set is not null || member.AssociatedParameter is not null)
                 .Select(member =>
-                    $"{info.Type.Name}.{member.Name}: {NameOf(member.PropertyType)}{(member.IsRequired ? ", required" : "")}"
+                    $"{info.Type.Name}.{member.Name}: {NameOf(member.PropertyType)}"
+                    + (member.IsRequired ? ", required" : "")
                 );
 
     private static string NameOf(Type type) =>
