@@ -36,7 +36,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     // Held by every change of the log's end or the hard state. Taken before the replica's gate, never after.
     private readonly Lock _turn = new();
 
-    // How many wait for the turn with little timeout. Interlocked.
+    // How many wait for the turn with a short timeout. Interlocked.
     private int _impatient;
 
     private readonly ReplicationOptions _options;

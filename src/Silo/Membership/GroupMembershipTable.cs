@@ -130,7 +130,7 @@ internal sealed class GroupMembershipTable(
         return true;
     }
 
-    /// <summary>Heartbeats are the heartbeats.</summary>
+    /// <summary>The node's heartbeats to the group's leader take its place.</summary>
     public Task UpdateIAmAlive(MembershipEntry entry) => Task.CompletedTask;
 
     /// <summary>The leader drops old dead rows by itself.</summary>

@@ -8,7 +8,7 @@ namespace GrainDb.Silo.Membership;
 
 /// <summary>
 /// A node's way to the leader of the membership group, which may be the node itself. The node sends heartbeats to the
-/// leader without pause: that is its heartbeat, and the answer tells it at once when the table changes. While it has no
+/// leader without pause. The answer tells it at once when the table changes. While it has no
 /// leader, it sends heartbeats to all nodes of its region and all addresses of <c>--join</c>.
 /// </summary>
 /// <param name="newHeartbeat">Makes a heartbeat for an answer at once, with the address book.</param>
