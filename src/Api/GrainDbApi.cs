@@ -15,6 +15,7 @@ using GrainDb.Api.Leases;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Orders;
 using GrainDb.Api.Ranges;
+using GrainDb.Api.Recovery;
 using GrainDb.Api.Regions;
 using GrainDb.Api.Requests;
 using GrainDb.Api.Ring;
@@ -31,6 +32,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Interfaces.Sagas;
@@ -231,6 +233,10 @@ public static class GrainDbApi
             routes.MapBackups(new BackupsApi(backups, services.GetRequiredService<ApiOptions>()));
         if (services.GetService<IFailover>() is { } failover)
             routes.MapFailover(new FailoverApi(failover, services.GetRequiredService<ApiOptions>()));
+        if (services.GetService<IRecovery>() is { } recovery)
+            routes.MapRecovery(
+                new RecoveryApi(recovery, services.GetService<IBackups>(), services.GetRequiredService<ApiOptions>())
+            );
         app.MapProblems();
         app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;

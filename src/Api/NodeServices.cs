@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -39,6 +40,7 @@ internal static class NodeServices
         typeof(IAuditLog),
         typeof(IBackups),
         typeof(IFailover),
+        typeof(IRecovery),
         typeof(IRegions),
     ];
 

@@ -119,6 +119,7 @@ public static class Verbs
             new RingVerb(),
             new RegionsVerb(),
             new FailoverVerb(),
+            new RecoverVerb(),
             new PlanVerb(),
             new DrainVerb(),
             new Command(

@@ -5,7 +5,7 @@ using GrainDb.Silo.Exit;
 using GrainDb.Silo.Hosting;
 using GrainDb.Silo.Membership;
 
-if (Verbs.Match(args))
+if (Verbs.Match(args) && !CommandLineParser.RecoversCatalog(args))
     return await Verbs.RunAsync(args);
 
 try
@@ -25,6 +25,10 @@ try
         case Invocation.Found(var where, var isMigration):
             WarnOfVariables(where);
             Founding.Run(where, isMigration, Console.Out, TimeProvider.System);
+            return ExitCode.Success;
+        case Invocation.RecoverCatalog recover:
+            WarnOfVariables(recover.Where);
+            RecoverTool.Run(recover, Console.Out, TimeProvider.System);
             return ExitCode.Success;
         case Invocation.Serve serve:
             WarnOfVariables(serve);

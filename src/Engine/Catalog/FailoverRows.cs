@@ -6,7 +6,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>
-/// A forced failover. Its row stays for good, because nodes and cursors from before it may come back at any time.
+/// A forced failover or a recovery. Its row stays for good, because nodes and cursors from before it may come back at
+/// any time.
 /// </summary>
 /// <param name="Id">The id of its operation.</param>
 /// <param name="Region">The old home.</param>
@@ -26,8 +27,8 @@ internal sealed record FailoverRow(
 );
 
 /// <summary>
-/// A range that a forced failover replaced. Its row stays for good, because transactions in other ranges may name the
-/// old range.
+/// A range that a forced failover or a recovery replaced. Its row stays for good, because transactions in other ranges
+/// may name the old range.
 /// </summary>
 /// <param name="Range">The old range as it was.</param>
 /// <param name="Failover">The id of the failover.</param>
@@ -49,6 +50,18 @@ internal sealed record SuccessionRow(
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RangeId? SplitOff { get; init; }
+
+    /// <summary>
+    /// Of a recovery, which takes the source's whole log: later writes are lost. Null for a failover.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Timestamp? KeptUpTo { get; init; }
+
+    /// <summary>
+    /// Whether the successor begins empty. The source's id is then that of its node's data directory.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsEmpty { get; init; }
 
     /// <summary>The range that has the source as a replica.</summary>
     public RangeId Holder => SplitOff ?? Range.Id;

@@ -32,6 +32,18 @@ internal sealed record CatalogRow(Guid DatabaseId, long NextRangeId, long RingVe
     /// </summary>
     public string[]? Regions { get; init; }
 
+    /// <summary>Each recovery of the catalog has skipped <see cref="SkippedIds"/> range ids, from these on.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long[]? SkippedFrom { get; init; }
+
+    public const long SkippedIds = 1_000_000;
+
+    /// <summary>
+    /// Whether a lost catalog may have given this id out. Replicas of such a range are never deleted.
+    /// </summary>
+    public bool HasSkipped(RangeId range) =>
+        Array.Exists(SkippedFrom ?? [], first => range.Value >= first && range.Value < first + SkippedIds);
+
     /// <summary>The id that the first range behind the catalog gets.</summary>
     public const long FirstRangeId = 1;
 

@@ -233,11 +233,23 @@ internal sealed class MetaSnapshot
             ? []
             :
             [
-                .. Failovers.Where(failover =>
-                    failover.SwitchedAt > keyspace.CreatedAt
-                    && failover.Keyspaces.Contains(keyspace.Name, StringComparer.Ordinal)
-                ),
+                .. Failovers
+                    .Where(failover =>
+                        failover.SwitchedAt > keyspace.CreatedAt
+                        && failover.Keyspaces.Contains(keyspace.Name, StringComparer.Ordinal)
+                    )
+                    .Select(failover => WithOwnLoss(failover, keyspace.Name)),
             ];
+
+    /// <summary>A recovery has no common timestamp, and an idle keyspace must not cost the others their past.</summary>
+    private FailoverRow WithOwnLoss(FailoverRow failover, string keyspace) =>
+        Successions.Where(row => row.Failover == failover.Id && row.Range.Keyspace == keyspace).Min(row => row.KeptUpTo)
+            is { } upTo
+            ? failover with
+            {
+                UpTo = upTo,
+            }
+            : failover;
 
     public BackupJob? FindJob(string id) => BackupJobs.FirstOrDefault(row => row.Job.Id == id)?.Job;
 
@@ -329,6 +341,15 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
     public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);
+
+    /// <summary>
+    /// Whether a range was deleted or replaced. Ids are never reused, so an old view errs only towards no.
+    /// </summary>
+    public bool IsDeleted(RangeId range) =>
+        range != RangeId.Meta
+        && range.Value < Catalog.NextRangeId
+        && FindRange(range) is null
+        && !Catalog.HasSkipped(range);
 
     /// <summary>The change that lists a replica which no row names as one that must be deleted.</summary>
     public MetaChange Leave(RangeDescriptor range, ReplicaDescriptor replica)

@@ -33,7 +33,8 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
         byte[] key,
         ReplicaDescriptor[] voters,
         Epoch epoch,
-        Func<string, bool> isLive
+        Func<string, bool> isLive,
+        Func<Guid> newId
     )
     {
         // Its leader is the node of its home that leads least of this keyspace: the ranges of other keyspaces may be
@@ -45,7 +46,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             .OrderBy(voter => snapshot.RegionOf(voter.Node) != home)
             .ThenBy(voter => Leads(voter.Node, snapshot.FindKeyspace(range.Keyspace)!.Ranges))
             .ThenBy(voter => Leads(voter.Node, snapshot.Ranges))
-            .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
+            .Select(voter => new ReplicaDescriptor(voter.Node, newId()));
         var part = new RangeDescriptor(
             new RangeId(snapshot.Catalog.NextRangeId),
             range.Keyspace,
@@ -55,7 +56,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             [.. replicas]
         );
         if (snapshot.AllNodesKnow(NodeRow.FormatOf030))
-            part = WithReaders(snapshot, range, part, isLive);
+            part = WithReaders(snapshot, range, part, isLive, newId);
         return new SplitRow(range.Id, part, epoch.Value);
     }
 
@@ -63,7 +64,8 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
         MetaSnapshot snapshot,
         RangeDescriptor range,
         RangeDescriptor part,
-        Func<string, bool> isLive
+        Func<string, bool> isLive,
+        Func<Guid> newId
     )
     {
         var old = range.Readers ?? [];
@@ -80,18 +82,18 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
         [
             .. old.Select(reader => reader.Node)
                 .Where(name => isLive(name) && part.On(name) is null && regions.Contains(snapshot.RegionOf(name)))
-                .Select(name => new ReplicaDescriptor(name, Guid.NewGuid())),
+                .Select(name => new ReplicaDescriptor(name, newId())),
         ];
         return part with { Readers = readers.Length == 0 ? null : readers };
     }
 
     /// <summary>The same for another leader, whose voters may be others.</summary>
-    public SplitRow ClaimedBy(ReplicaDescriptor[] voters, Epoch epoch)
+    public SplitRow ClaimedBy(ReplicaDescriptor[] voters, Epoch epoch, Func<Guid> newId)
     {
         var kept = New.Replicas.Where(replica => Array.Exists(voters, voter => voter.Node == replica.Node));
         var added = voters
             .Where(voter => New.On(voter.Node) is null)
-            .Select(voter => new ReplicaDescriptor(voter.Node, Guid.NewGuid()));
+            .Select(voter => new ReplicaDescriptor(voter.Node, newId()));
         var readers = New.Readers?.Where(reader => !Array.Exists(voters, voter => voter.Node == reader.Node)).ToArray();
         return this with
         {

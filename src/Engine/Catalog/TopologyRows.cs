@@ -73,7 +73,7 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     /// </summary>
     public MoveView[]? Moves { get; init; }
 
-    /// <summary>What a forced failover leaves undone; null for other operations.</summary>
+    /// <summary>What a forced failover or a recovery leaves undone; null for other operations.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? Warnings { get; init; }
 
@@ -88,7 +88,7 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     /// Whether it is done when the ranges are where their rules say, whichever operation moves them. No other operation
     /// ends it.
     /// </summary>
-    public bool FollowsRules => Kind is OperationKind.Regions or OperationKind.Failover;
+    public bool FollowsRules => Kind is OperationKind.Regions or OperationKind.Failover or OperationKind.Recovery;
 
     /// <summary>
     /// The id of the operation that carries out the regions which a keyspace got with its present generation.
@@ -129,6 +129,16 @@ internal sealed record BalancerRow(string Basis, bool IsOff)
     /// Keyspaces whose ranges were split since they were placed. Both parts of a range begin on the same nodes.
     /// </summary>
     public string[]? SplitKeyspaces { get; init; }
+
+    /// <summary>The change after which exactly these nodes count as lost.</summary>
+    public static MetaChange WithLost(MetaSnapshot snapshot, string[] lost) =>
+        MetaChange.Put(
+            MetaRows.BalancerKey,
+            (snapshot.Balancer ?? new BalancerRow("", IsOff: false)) with
+            {
+                Lost = lost,
+            }
+        );
 }
 
 /// <summary>A plan that can be carried out.</summary>

@@ -4,10 +4,10 @@ namespace GrainDb.Engine.Control;
 internal static class CampaignGate
 {
     /// <param name="facts">What the node knows.</param>
-    /// <param name="isChosen">Whether the caller has chosen this node. A request only happens to reach it.</param>
+    /// <param name="reason">Why it was asked.</param>
     /// <param name="options">The times.</param>
-    /// <returns>Null if it may.</returns>
-    public static CampaignRefusal? Check(RangeFacts facts, bool isChosen, ControlOptions options)
+    /// <returns>Why it may not; null if it may.</returns>
+    public static string? Check(RangeFacts facts, ElectionReason reason, ControlOptions options)
     {
         var (self, replica, health) = (facts.Self, facts.Replica, facts.Health);
         if (
@@ -16,24 +16,20 @@ internal static class CampaignGate
             && health.FirstToLead(facts.Nodes) is { } other
             && other != self
         )
-            return new($"the clock of node {self} is off", other);
+            return $"the clock of node {self} is off";
 
         // A request that still knows the old place reaches the old leader. That one needs no message to learn that the
-        // lease is free, and would win against its transferee.
+        // lease is free, and would win against its transferee. A drain and an operator may choose another one.
         if (
-            !isChosen
+            reason is not (ElectionReason.Drain or ElectionReason.Operator)
             && replica.Transferee is { } next
             && next != self
             && health[next].IsUp
             && replica.LeaseOverFor < options.TransferGrace
             && !ControlFaults.NoTransferGrace
         )
-            return new($"the range is being handed to node {next}", next);
+            return $"the range is being handed to node {next}";
 
-        return facts.IsDraining && !ControlFaults.IgnoreDrain ? new($"node {self} is stopping", Instead: null) : null;
+        return facts.IsDraining && !ControlFaults.IgnoreDrain ? $"node {self} is stopping" : null;
     }
 }
-
-/// <param name="Reason">Why the node does not campaign.</param>
-/// <param name="Instead">The node that should lead; null if none is known.</param>
-internal sealed record CampaignRefusal(string Reason, string? Instead);

@@ -23,5 +23,17 @@ internal static class ControlFaults
         // A leader hands over again at once to a node that has lost its election.
         NoBackoff = new(),
         // A request makes the old leader campaign against its transferee.
-        NoTransferGrace = new();
+        NoTransferGrace = new(),
+        // A request fails at once if the leader has another version of the catalog.
+        RefuseAtOnce = new(),
+        // A leader deletes the replica that leaves before the new voters are committed.
+        DeleteBeforeCommit = new(),
+        // Only the leader that began a split knows of it.
+        SplitInMemory = new(),
+        // Nobody asks for the leader of a range that was split off.
+        NoDemandAfterSplit = new(),
+        // A write of the catalog does not depend on what was read.
+        UnconditionalCatalog = new(),
+        // A recovery begins from any replica that remains, and not from the one with the newest log.
+        AnySource = new();
 }

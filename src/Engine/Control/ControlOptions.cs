@@ -48,4 +48,27 @@ internal sealed record ControlOptions
 
     /// <summary>How long a transferee may take to win. With a released lease it needs milliseconds.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// How long a request waits for a search or an election. Then its caller, who knows the deadline, decides.
+    /// </summary>
+    public TimeSpan LeaderWait { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A leader that hands over still answers what it has taken, and does so sooner than this.</summary>
+    public TimeSpan CallSilence { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long a search outlasts its last caller, and how long it runs with short pauses.</summary>
+    public TimeSpan SearchTime { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>A young search waits so long before each round of reports, and after a lost campaign.</summary>
+    public TimeSpan SearchPause { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long a search that expects a leader waits for reports, before it asks a node to campaign.</summary>
+    public TimeSpan ReportWait { get; init; } = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>An older report names no leader.</summary>
+    public TimeSpan ReportLifetime { get; init; } = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>How long a job waits for a node's report.</summary>
+    public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(2);
 }

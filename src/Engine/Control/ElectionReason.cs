@@ -36,7 +36,7 @@ internal enum ElectionReason
     /// <summary>The range is being split, or was split off.</summary>
     Split,
 
-    /// <summary>A forced failover created the range.</summary>
+    /// <summary>A forced failover or a recovery created the range.</summary>
     Failover,
 
     /// <summary>A replica is lost, or lacks records.</summary>

@@ -12,6 +12,9 @@ internal sealed class HealthView(ImmutableDictionary<string, NodeVerdict> nodes)
 
     public bool IsAnyCutOff { get; } = nodes.Values.Any(node => node.IsCutOff);
 
+    /// <summary>The nodes that are up, by name.</summary>
+    public IEnumerable<string> Up => Nodes.Keys.Where(node => this[node].IsUp).Order(StringComparer.Ordinal);
+
     /// <summary>An unknown node is dead.</summary>
     public NodeVerdict this[string node] => Nodes.GetValueOrDefault(node);
 

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Control;
@@ -10,7 +11,9 @@ namespace GrainDb.Engine.Control;
 /// range has no leader until a request or a supervisor starts an election.
 /// </summary>
 internal sealed class LeaderHandover(
-    IHandoverHost host,
+    INodes nodes,
+    ILeaderHost host,
+    Elections elections,
     RangeSupervisors supervisors,
     ControlOptions options,
     TimeProvider time
@@ -68,7 +71,7 @@ internal sealed class LeaderHandover(
         // Waiting for its last records would be in vain, and its heartbeats would delay the election meanwhile.
         if (leader.ShouldGiveUp && !ControlFaults.DrainWithoutQuorum)
             leader.SkipDrain();
-        await host.StepDownAsync(leader, transferee);
+        await host.HandOverAsync(leader, transferee);
     }
 
     private async Task ElectAsync(RangeId range, string transferee, ElectionReason reason)
@@ -77,7 +80,7 @@ internal sealed class LeaderHandover(
         if (await AskAsync(range, transferee, reason, CancellationToken.None))
             supervisors.Step(range, new SupervisorInput.TransfereeElected(transferee));
         else
-            host.DemandLeader(range, ElectionReason.TransferFailed);
+            elections.Demand(range, ElectionReason.TransferFailed);
     }
 
     private Task<bool> AskAsync(
@@ -85,7 +88,7 @@ internal sealed class LeaderHandover(
         string node,
         ElectionReason reason,
         CancellationToken cancellationToken
-    ) => host.AskToCampaignAsync(range, node, reason, options.ElectionTimeout, cancellationToken);
+    ) => nodes.AskToCampaignAsync(node, range, reason).OrDefaultAsync(options.ElectionTimeout, time, cancellationToken);
 
     private async Task<bool> CatchesUpAsync(
         RangeLeader leader,

@@ -24,6 +24,11 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
 {
     private const int BlockBytes = 256 * 1024;
 
+    /// <summary>
+    /// A recovery takes the whole log with its intents, because any record may have been acknowledged.
+    /// </summary>
+    private bool IsWhole => UpTo == Timestamp.Max;
+
     /// <summary>Returns the snapshots at which a reader can be cut; null if there are none.</summary>
     /// <param name="reader">The reader.</param>
     /// <param name="node">Its node.</param>
@@ -36,7 +41,7 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
         var replica = reader.Replica;
         lock (replica.Gate)
         {
-            var newest = reader.Applier.NewestSnapshot;
+            var newest = FailoverFaults.CutAboveIntent ? replica.AppliedTimestamp : reader.Applier.NewestSnapshot;
             if (
                 newest.IsZero
                 || reader.IsUnfilled
@@ -93,16 +98,35 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     {
         ArgumentNullException.ThrowIfNull(successor);
         ArgumentNullException.ThrowIfNull(reader);
-        reader.Load();
-        if (reader.Replica.Log.LastLsn < Applied)
-            throw new InvalidOperationException($"the reader of range {Range.Id} has lost its log");
-        reader.CommitAndApply(Applied);
-        successor.Replica.Clock.Restore(BeginsAt);
-        return successor.TryFill(Lsn.Zero.Next, Epoch.Zero.Next, BeginsAt, successor.Configuration, into =>
+        Load(reader);
+        return TryFill(
+            successor,
+            Timestamp.Later(BeginsAt, IsWhole ? reader.Replica.Log.LastTimestamp : default),
+            into => Copy(reader.Replica, into, cancellationToken)
+        );
+    }
+
+    /// <summary>The same for a range of which nothing remains.</summary>
+    internal bool TryFillEmpty(ReplicaAcceptor successor) =>
+        TryFill(successor, BeginsAt, into => Write(Cut(new TransactionState()), into));
+
+    private static bool TryFill(ReplicaAcceptor successor, Timestamp above, Action<BlockWriter> write)
+    {
+        successor.Replica.Clock.Restore(above);
+        return successor.TryFill(Lsn.Zero.Next, Epoch.Zero.Next, above, successor.Configuration, into =>
         {
-            Copy(reader.Replica, into, cancellationToken);
+            write(into);
             return true;
         });
+    }
+
+    /// <summary>Brings all that the successor gets into the reader's memory. Blocks.</summary>
+    internal void Load(ReplicaAcceptor reader)
+    {
+        reader.Load();
+        if (!IsWhole && reader.Replica.Log.LastLsn < Applied)
+            throw new InvalidOperationException($"the reader of range {Range.Id} has lost its log");
+        reader.CommitAndApply(IsWhole ? reader.Replica.Log.LastLsn : Applied);
     }
 
     /// <summary>Writes the blocks of the successor's first checkpoint.</summary>
@@ -126,6 +150,11 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
             }
         }
 
+        Write(transactions, into);
+    }
+
+    private static void Write(TransactionStateCapture transactions, BlockWriter into)
+    {
         foreach (var transactionBlock in transactions.Blocks(BlockBytes))
             into(transactionBlock);
     }
@@ -137,13 +166,13 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
     /// </summary>
     private TransactionStateCapture Cut(TransactionState state)
     {
-        if (state.Prepared.Oldest <= UpTo)
+        if (!IsWhole && state.Prepared.Oldest <= UpTo && !FailoverFaults.CutAboveIntent)
             throw new InvalidOperationException(
                 $"the reader of range {Range.Id} has an undecided transaction from before {UpTo}"
             );
         var writes = state.Writes.Capture();
         return new(
-            prepared: [],
+            prepared: IsWhole ? [.. state.Prepared.ByAge] : [],
             [.. state.Decisions.Capture().Where(decision => decision.Commit <= UpTo)],
             [
                 .. state

@@ -43,4 +43,16 @@ internal static class VersionPages
             yield return (rows, threshold);
         }
     }
+
+    /// <summary>Returns the newest version of each key, unless that deletes it.</summary>
+    public static IEnumerable<MvccRow> ReadNewest(RangeReplica replica, RangeDescriptor range)
+    {
+        ReadOnlyMemory<byte> last = default;
+        foreach (var row in Read(replica, range, Timestamp.Zero, Timestamp.Max).SelectMany(page => page.Rows))
+        {
+            if (!row.Version.IsTombstone && !row.Key.Span.SequenceEqual(last.Span))
+                yield return row;
+            last = row.Key;
+        }
+    }
 }

@@ -14,9 +14,6 @@ namespace GrainDb.Engine.Planning;
 /// </summary>
 internal sealed class ForcedPlan
 {
-    /// <summary>Each range changes four rows, and one write of the catalog has at most 10 000.</summary>
-    private const int MaxRanges = 2000;
-
     /// <summary>Keyspaces that a warning names.</summary>
     private const int MaxNamed = 10;
 
@@ -44,10 +41,11 @@ internal sealed class ForcedPlan
                 .OrderBy(range => range.Id.Value),
         ];
         Ranges = [.. _stranded.Where(range => request.Keyspace is null || range.Keyspace == request.Keyspace)];
-        if (Ranges.Count > MaxRanges)
+        if (Ranges.Count > SuccessionRows.MaxRanges)
             throw new GrainDbException(
                 Invalid(
-                    $"{Ranges.Count} ranges are at home in {request.Region}, and one failover takes {MaxRanges}; "
+                    $"{Ranges.Count} ranges are at home in {request.Region}, "
+                        + $"and one failover takes {SuccessionRows.MaxRanges}; "
                         + "name one keyspace at a time"
                 )
             );
@@ -183,77 +181,28 @@ internal sealed class ForcedPlan
     /// <param name="upTo">The timestamp of the cut.</param>
     /// <param name="switchedAt">The successors begin above it.</param>
     /// <param name="isLive">Whether a node is up.</param>
+    /// <param name="newId">Draws the id of a replica.</param>
     public (CatalogRow Catalog, List<MetaChange> Rows) Switch(
         OperationRow operation,
         IReadOnlyList<ReaderSnapshots> sources,
         Timestamp upTo,
         Timestamp switchedAt,
-        Func<string, bool> isLive
+        Func<string, bool> isLive,
+        Func<Guid> newId
     )
     {
         var replaced = sources.Select(source => _snapshot.FindRange(source.Range)!).ToList();
-        string[] keyspaces = [.. replaced.Select(range => range.Keyspace).Distinct(StringComparer.Ordinal)];
-        string[] holders =
-        [
-            .. replaced
-                .SelectMany(range => range.Replicas.Concat(range.Readers ?? []))
-                .Select(replica => replica.Node)
-                .Distinct(StringComparer.Ordinal),
-        ];
-        List<MetaChange> rows =
-        [
-            MetaChange.Put(
-                MetaRows.FailoverKey(operation.Id),
-                new FailoverRow(operation.Id, _request.Region, _request.To, upTo, switchedAt, keyspaces, holders)
-            ),
-            MetaChange.Put(MetaRows.OperationKey(operation.Id), operation),
-            .. OperationRow.ForgetOld(_snapshot),
-            .. keyspaces.Select(name =>
-                MetaChange.Put(Rehome(_snapshot.FindKeyspace(name)!.Keyspace, switchedAt), KeyspaceState.Active)
-            ),
-        ];
-
-        // A split that has not given both ranges their rows is forgotten: no client has used its new range.
-        rows.AddRange(
-            replaced
-                .Select(range => _snapshot.FindSplit(range.Id) ?? _snapshot.FindSplitInto(range.Id))
-                .OfType<SplitRow>()
-                .Select(split => MetaChange.Delete(MetaRows.SplitKey(split.Range)))
-                .DistinctBy(row => row.Key, StringComparer.Ordinal)
-        );
+        var failover = new FailoverRow(operation.Id, _request.Region, _request.To, upTo, switchedAt, [], []);
+        var rows = SuccessionRows.Begin(_snapshot, operation, failover, replaced, Rehome);
         var next = _snapshot.Catalog.NextRangeId;
         foreach (var (source, range) in sources.Zip(replaced))
         {
-            var first = new ReplicaDescriptor(source.Reader.Node, Guid.NewGuid());
-            var successor = new RangeDescriptor(
-                new RangeId(next++),
-                range.Keyspace,
-                range.Start,
-                range.End,
-                Generation: 1,
-                [first]
-            )
-            {
-                EarlierCopies = FindEarlierCopies(range),
-            };
             var holder = HolderOf(source);
-            rows.Add(MetaChange.Delete(MetaRows.RangeKey(range.Id)));
-            rows.Add(
-                MetaChange.Put(
-                    MetaRows.SuccessionKey(range.Id),
-                    new SuccessionRow(range, operation.Id, successor.Id, source.Reader, source.Applied, first.Id)
-                    {
-                        SplitOff = holder == range.Id ? null : holder,
-                    }
-                )
-            );
-            rows.Add(MetaChange.Put(MetaRows.RangeKey(successor.Id), successor));
-            rows.Add(
-                MetaChange.Put(
-                    MetaRows.MoveKey(successor.Id),
-                    new MoveRow(successor.Id, operation.Id, TargetOf(successor, isLive)) { Source = [first.Node] }
-                )
-            );
+            var row = new SuccessionRow(range, operation.Id, new(next++), source.Reader, source.Applied, newId())
+            {
+                SplitOff = holder == range.Id ? null : holder,
+            };
+            rows.AddRange(SuccessionRows.Replace(row, FindEarlierCopies(range), TargetOf(row, isLive)));
         }
 
         return (_snapshot.Catalog with { NextRangeId = next }, rows);
@@ -332,7 +281,7 @@ internal sealed class ForcedPlan
         range.Nodes.Count(node => !IsInOldHome(node)) <= range.Replicas.Length / 2;
 
     /// <summary>The old home becomes a reader.</summary>
-    private KeyspaceDescriptor Rehome(KeyspaceDescriptor keyspace, Timestamp switchedAt)
+    private KeyspaceDescriptor Rehome(KeyspaceDescriptor keyspace)
     {
         HomeRule Move(HomeRule rule) =>
             rule.Home == _request.Region && rule.Survive == Survival.Node
@@ -352,23 +301,18 @@ internal sealed class ForcedPlan
                 Readers = rest.Readers,
                 Rules = [.. regions.Rules.Select(Move)],
             },
-            FailedOverAt = switchedAt,
-            Generation = keyspace.Generation + 1,
         };
     }
 
     /// <summary>Live nodes of the new home come first, and among them the first voter, which needs no copy.</summary>
-    private string[] TargetOf(RangeDescriptor successor, Func<string, bool> isLive)
+    private string[] TargetOf(SuccessionRow row, Func<string, bool> isLive)
     {
-        var (keyspace, ring) = (_snapshot.FindKeyspace(successor.Keyspace)!.Keyspace, _snapshot.Rings[_request.To]);
-        var nodes = ring.GetNodes(
-            RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, successor.Start),
-            ring.Nodes.Count
-        );
+        var keyspace = _snapshot.FindKeyspace(row.Range.Keyspace)!.Keyspace;
+        var nodes = SuccessionRows.InRingOrder(_snapshot.Rings[_request.To], keyspace, row.Range);
         return
         [
             .. nodes
-                .OrderByDescending(name => (isLive(name), successor.On(name) is not null))
+                .OrderByDescending(name => (isLive(name), name == row.Source.Node))
                 .Take(keyspace.ReplicationFactor),
         ];
     }

@@ -27,12 +27,14 @@ internal static class KeyspacePlacement
     /// <param name="region">Its region, if it names none.</param>
     /// <param name="starts">The first routing key of each range.</param>
     /// <param name="down">Nodes that are down.</param>
+    /// <param name="newId">Draws the id of a replica.</param>
     public static RangeDescriptor[] Place(
         MetaSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         string region,
         byte[][] starts,
-        IReadOnlySet<string> down
+        IReadOnlySet<string> down,
+        Func<Guid> newId
     )
     {
         var wishes = starts
@@ -62,7 +64,7 @@ internal static class KeyspacePlacement
                         start,
                         index + 1 < starts.Length ? starts[index + 1] : null,
                         Generation: 1,
-                        [.. placed[index].Join().Select(name => new ReplicaDescriptor(name, Guid.NewGuid()))]
+                        [.. placed[index].Join().Select(name => new ReplicaDescriptor(name, newId()))]
                     )
             ),
         ];

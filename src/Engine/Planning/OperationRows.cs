@@ -150,7 +150,8 @@ internal static class OperationRows
         {
             OperationKind.Decommission => snapshot.FindNode(operation.Node!) is null or { State: NodeState.Removed },
             OperationKind.Drain => !Holds(snapshot, operation.Node!),
-            OperationKind.Failover when snapshot.Failovers.Any(forced => forced.Id == operation.Id) =>
+            OperationKind.Failover
+            or OperationKind.Recovery when snapshot.Failovers.Any(forced => forced.Id == operation.Id) =>
                 snapshot.Successions.All(succession =>
                     succession.Failover != operation.Id
                     || snapshot.FindMove(succession.Successor) is not { IsReached: false }

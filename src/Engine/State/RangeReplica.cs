@@ -548,6 +548,20 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             return Transactions.FindOutcome(transaction);
     }
 
+    /// <summary>
+    /// A copy for reading, with the state that the whole log would give. Its last records may never commit, so this
+    /// replica must not apply them. The copy shares the files: do not dispose it. Blocks.
+    /// </summary>
+    internal RangeReplica ReadWholeLog()
+    {
+        using var checkpoint = Log.OpenNewestCheckpoint();
+        var copy = (RangeReplica)MemberwiseClone();
+        (copy._state, copy._unloaded) = (RangeState.Read(checkpoint, Options.Capacity), null);
+        foreach (var record in Log.ReplayFrom((checkpoint?.Lsn ?? Lsn.Zero).Next))
+            copy._state.Apply(record);
+        return copy;
+    }
+
     /// <summary>Returns the figures of the replica.</summary>
     public RangeReplicaFigures GetFigures()
     {

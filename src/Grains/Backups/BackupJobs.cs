@@ -1,11 +1,10 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +16,6 @@ namespace GrainDb.Grains.Backups;
 /// </summary>
 internal sealed class BackupJobs(
     MetaRequests meta,
-    LiveNodes live,
     ILocalSiloDetails silo,
     DatabaseTime time,
     ILogger<BackupJobs> logger
@@ -25,12 +23,6 @@ internal sealed class BackupJobs(
 {
     /// <summary>Writes without an answer after which a change is given up.</summary>
     private const int MaxUnanswered = 5;
-
-    /// <summary>
-    /// A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage
-    /// collection for ever.
-    /// </summary>
-    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
 
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
     public static void RequireRoom(MetaSnapshot snapshot, BackupJobKind kind)
@@ -56,15 +48,6 @@ internal sealed class BackupJobs(
                     + "wait for it, or cancel it"
             );
     }
-
-    /// <summary>
-    /// The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.
-    /// </summary>
-    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) =>
-        new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }.Where(keyspace =>
-            snapshot.FindActive(keyspace.Name) is null
-            && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name))
-        );
 
     /// <summary>Returns the job that the same request began before; null if it began none.</summary>
     public async Task<BegunJob?> FindRepeatedAsync(
@@ -170,43 +153,6 @@ internal sealed class BackupJobs(
             cancellationToken
         );
 
-    /// <summary>
-    /// Ends a job whose node is gone or silent, and begins to delete the keyspaces of restores that failed. One node
-    /// calls this regularly.
-    /// </summary>
-    public async Task CleanUpAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
-    {
-        if (snapshot.RunningJob is { } row && WhyDead(row) is not null)
-        {
-            await live.RefreshAsync(cancellationToken); // its node may have started a moment ago
-            if (WhyDead(row) is { } why)
-            {
-                BackupLog.Failed(logger, null, row.Job.Kind, row.Job.Backup, why);
-                await FailAsync(row.Job.Id, why, cancellationToken);
-            }
-        }
-
-        if (snapshot.Abandoned.Count > 0)
-            await meta.TryChangeAsync(
-                snapshot,
-                snapshot.Catalog,
-                snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)),
-                cancellationToken
-            );
-        else if (snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any())
-            await meta.TryChangeAsync(
-                snapshot,
-                snapshot.Catalog,
-                [Put(failed with { AreDefaultsBack = true })],
-                cancellationToken
-            );
-    }
-
-    /// <summary>Only a restore of everything has keyspaces of the system.</summary>
-    private static bool OwesDefaults(BackupJobRow row) =>
-        row is { AreDefaultsBack: false, Job: { Kind: BackupJobKind.Restore, State: BackupJobState.Failed } }
-        && row.Job.Keyspaces.Any(SystemKeyspaces.IsBackedUp);
-
     private async Task<BegunJob> RepeatedAsync(ReadOnlyMemory<byte> id, CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).FindJob(Encoding.UTF8.GetString(id.Span)) is { } job
             ? new(job, IsRepeated: true)
@@ -214,12 +160,6 @@ internal sealed class BackupJobs(
                 ErrorCode.BackupNotFound,
                 "a request with this idempotency key began a job before, which ended long ago"
             );
-
-    private string? WhyDead(BackupJobRow row) =>
-        live.Find(row.Job.Node)?.ToParsableString() != row.Silo ? $"node {row.Job.Node} stopped before the job was done"
-        : time.GetUtcNow() - row.RenewedAt > MaxSilence
-            ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
-        : null;
 
     private static MetaChange Put(BackupJobRow row) => MetaChange.Put(MetaRows.BackupJobKey(row.Job.Id), row);
 

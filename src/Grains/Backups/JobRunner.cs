@@ -1,3 +1,5 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;

@@ -10,6 +10,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Backups;
 
@@ -47,7 +48,7 @@ internal sealed class KeyspaceTransfer(
         PartitionPages.IsQuorum(
             new PartitionConfiguration(partition.Generation, partition.Replicas, [], [])
             {
-                Regions = EventualPartitions.RegionsOf(snapshot, partition.Nodes),
+                Regions = PartitionCopies.RegionsOf(snapshot, partition.Nodes),
             },
             hasStates
         );

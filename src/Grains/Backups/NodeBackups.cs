@@ -1,10 +1,10 @@
 using System.Globalization;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -82,7 +82,7 @@ internal sealed class NodeBackups(
         BackupJobs.RequireRoom(snapshot, BackupJobKind.Restore);
         if (
             !snapshot.Catalog.HadCache
-            || BackupJobs.MissingDefaults(snapshot).Any()
+            || BackupCleanUp.MissingDefaults(snapshot).Any()
             || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null)
         )
             throw BackupFailures.Of(

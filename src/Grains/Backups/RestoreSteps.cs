@@ -1,14 +1,14 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Backups;
 /// <summary>
 /// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden
 /// keyspaces, reserves room and fills them; (4) shows all of them and ends the job, in one write. After a crash before
-/// (4), <see cref="BackupJobs.CleanUpAsync"/> deletes the hidden keyspaces.
+/// (4), <see cref="BackupCleanUp"/> deletes the hidden keyspaces.
 /// </summary>
 internal sealed class RestoreSteps(
     KeyspaceTransfer transfer,

@@ -147,6 +147,10 @@ internal sealed class ClockWatch(
             var answer = await grains.GetGrain<INodeGrain>(other).GetMetaKnowledgeAsync();
             var took = Time.GetElapsedTime(asked);
             _roundTrips.AddOrUpdate(other, took, (_, least) => took < least ? took : least);
+
+            // These are the only calls that reach a node which still follows the catalog from before a recovery.
+            if (answer.MetaRange.Generation > storage.MetaRange.Generation)
+                storage.RememberMetaRange(answer.MetaRange, answer.AsOf, answer.DatabaseId);
             lock (_gate)
             {
                 _agreement.Note(other, answer.Clock, asked);

@@ -48,26 +48,6 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
     public IReadOnlyList<EventualPartition> Own => Current()?.Own ?? [];
 
     /// <summary>
-    /// Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum of a region has
-    /// one of them. A region that seems lost may only be cut off, and go on writing. So the partition does without a
-    /// region only if an operator has taken it out of the keyspace, and another region has enough.
-    /// </summary>
-    public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range)
-    {
-        var regions = range
-            .Replicas.GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
-            .Select(region =>
-                (
-                    HasEnough: There(snapshot, [.. region]).Length * 2 >= region.Count(),
-                    IsGivenUp: IsGivenUp(snapshot, range, region.First().Node)
-                )
-            )
-            .ToList();
-        return regions.Exists(region => region.HasEnough)
-            && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
-    }
-
-    /// <summary>
     /// Whether a replica that left still awaits its last comparison. No deletion is forgotten before that, because the
     /// others would then refuse its states. The wait for a lost node ends, unless the partition has no replica in its
     /// region now: that region may be cut off, and hold the only copies of what it writes meanwhile.
@@ -81,26 +61,6 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
                 || range.Nodes.All(name => snapshot.RegionOf(name) != snapshot.RegionOf(left.Node))
             )
         );
-
-    /// <summary>
-    /// Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.
-    /// </summary>
-    public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
-    {
-        var regions = nodes
-            .Distinct(StringComparer.Ordinal)
-            .Where(name => snapshot.RegionOf(name) is not null)
-            .ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
-        return regions.Values.Distinct(StringComparer.Ordinal).Count() > 1 ? regions : null;
-    }
-
-    /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
-    private static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
-        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies
-        && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
-
-    private static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) =>
-        [.. replicas.Where(replica => !snapshot.Lost.Contains(replica.Node))];
 
     private View? Current()
     {
@@ -154,7 +114,7 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
             var configuration = new PartitionConfiguration(range.Generation, range.Replicas, incoming, fallbacks)
             {
                 Coordinators = range.Coordinators,
-                Regions = RegionsOf(
+                Regions = PartitionCopies.RegionsOf(
                     snapshot,
                     [
                         .. range.Nodes,
@@ -164,11 +124,11 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
                 ),
             };
             var compared =
-                move is not null && HasEnoughLeft(snapshot, range)
+                move is not null && PartitionCopies.HasEnoughLeft(snapshot, range)
                     ? configuration with
                     {
-                        Members = There(snapshot, range.Replicas),
-                        Incoming = There(snapshot, incoming),
+                        Members = PartitionCopies.There(snapshot, range.Replicas),
+                        Incoming = PartitionCopies.There(snapshot, incoming),
                     }
                     : configuration;
             return new(keyspace, range, configuration) { Compared = compared };

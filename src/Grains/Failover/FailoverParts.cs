@@ -1,11 +1,14 @@
+using GrainDb.Engine.Jobs.Recovery;
+using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Grains.Failover;
 
-/// <summary>The parts of a node that fail regions over.</summary>
+/// <summary>The parts of a node that fail regions over, and recover ranges.</summary>
 internal static class FailoverParts
 {
     public static void AddFailover(this IServiceCollection services)
@@ -13,9 +16,11 @@ internal static class FailoverParts
         services.AddSingleton<FailoverFence>();
         services.AddSingleton<FailoverSurveys>();
         services.AddSingleton<LostWriteStore>();
-        services.AddSingleton<ReplacedReplicas>();
+        services.AddSingleton<ILostWrites>(provider => provider.GetRequiredService<LostWriteStore>());
         services.AddSingleton<ForcedFailover>();
         services.AddSingleton<IFailover, RegionFailover>();
+        services.AddSingleton<RemainsSurveys>();
+        services.AddSingleton<IRecovery, RangeRecovery>();
         services.AddPart<FailoverDriver>();
     }
 }

@@ -4,8 +4,10 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -36,7 +38,7 @@ internal sealed class LostWriteStore(
     SystemTransactions transactions,
     IKeyValueStore keys,
     TimeProvider time
-)
+) : ILostWrites
 {
     private const byte VersionKind = 0,
         IntentKind = 2;
@@ -47,9 +49,6 @@ internal sealed class LostWriteStore(
     private static readonly TimeSpan Retention = TimeSpan.FromDays(365);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Stores lost writes durably.</summary>
-    /// <returns>Their number.</returns>
-    /// <exception cref="GrainDbException">Some may not be stored.</exception>
     public async Task<long> AddAsync(
         FailoverRow failover,
         KeyspaceDescriptor keyspace,
@@ -76,8 +75,6 @@ internal sealed class LostWriteStore(
         return count;
     }
 
-    /// <summary>Stores commits durably that other ranges may not know.</summary>
-    /// <exception cref="GrainDbException">Some may not be stored.</exception>
     public async Task AddCommitsAsync(FailoverRow failover, Resolution[] commits, CancellationToken cancellationToken)
     {
         foreach (var batch in commits.Chunk(MaxBatchRows))
@@ -103,7 +100,7 @@ internal sealed class LostWriteStore(
         // An old view may lack a failover, and the list would look complete.
         var budget = new TimeBudget(time, timeout);
         if (
-            meta.Current is not { Regions.Count: <= 1 }
+            meta.Current is not { Regions.Count: <= 1, Failovers.Count: 0 }
             && !await requests.TryRefreshAsync(budget.Left, cancellationToken)
         )
             throw new GrainDbException(
@@ -279,7 +276,11 @@ internal sealed class LostWriteStore(
             && known is not { State: KeyspaceState.Active }
         )
             await keyspaces.EnsureAsync(
-                known?.Keyspace ?? SystemKeyspaces.LostKeyspace with { Regions = new() { Home = home } },
+                known?.Keyspace
+                    ?? SystemKeyspaces.LostKeyspace with
+                    {
+                        Regions = meta.Current is { Regions.Count: > 1 } ? new() { Home = home } : null,
+                    },
                 cancellationToken
             );
         if (

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;

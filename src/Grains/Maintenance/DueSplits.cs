@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;

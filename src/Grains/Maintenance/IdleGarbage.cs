@@ -20,7 +20,7 @@ internal sealed class IdleGarbage(
     MetaCache meta,
     GarbageCollection garbage,
     StorageOptions options,
-    IGrainFactory grains,
+    Elections elections,
     TimeProvider time
 )
 {
@@ -56,7 +56,7 @@ internal sealed class IdleGarbage(
         if (_wakes.TakeDue(unloaded, range => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes) is not { } due)
             return;
         _wakes.Forget(range => snapshot.FindRange(range) is null);
-        grains.DemandLeaderAsync(due, ElectionReason.Collection).Ignore();
+        elections.Demand(due, ElectionReason.Collection);
     }
 
     private bool IsRipe(RangeLeader leader) =>

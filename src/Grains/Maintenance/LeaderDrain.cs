@@ -3,7 +3,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;

@@ -71,7 +71,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
         {
             // The old home went on serving until it learned of the failover.
             var until =
-                failover.Region == node.Region && ReferenceEquals(failover, snapshot.Failovers[^1])
+                failover.Region == node.Region && failover.Id == snapshot.Failovers[^1].Id
                     ? learnedAt
                     : failover.SwitchedAt;
             if (asOf > failover.UpTo && asOf <= until)

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Node;
@@ -15,7 +16,7 @@ namespace GrainDb.Grains.Meta;
 /// This node's view of the catalog. Placement and routing read it without waiting; whoever finds it too old asks for
 /// a refresh, and all who ask at once share one. Where the catalog itself is, the node's storage remembers.
 /// </summary>
-internal sealed class MetaCache
+internal sealed class MetaCache : ICatalog
 {
     private const int PageRows = KeyLimits.MaxScanLimit;
 
@@ -32,6 +33,7 @@ internal sealed class MetaCache
     private static readonly TimeSpan RepeatFor = TimeSpan.FromSeconds(5),
         RepeatPause = TimeSpan.FromMilliseconds(50);
 
+    public const string Superseded = "the catalog was recovered without this node; restart it";
     private const string Silent = "the catalog did not answer in time";
 
     private static readonly WriteCondition NotExists = new(ConditionKind.NotExists, default);
@@ -65,18 +67,21 @@ internal sealed class MetaCache
     /// <summary>Where the catalog is.</summary>
     public RangeDescriptor MetaRange => _storage.MetaRange;
 
-    /// <summary>The newest view; null before the first refresh succeeded.</summary>
     public MetaSnapshot? Current => _current;
 
-    /// <summary><see cref="Current"/> has every change that is older than this.</summary>
+    /// <summary>
+    /// Whether the view is of a catalog that a recovery has replaced. Their versions cannot be compared.
+    /// </summary>
+    public bool IsSuperseded => _current is { } current && IsBeforeRecovery(current);
+
     public TimeSpan Age => _current is null ? TimeSpan.MaxValue : _time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
 
-    /// <summary>Why no refresh can succeed while this node's region is cut off; null if one may.</summary>
-    public Failure? WhyCutOff => _routes.WhyCutOff(MetaRange);
+    public Failure? WhyCutOff => _routes.Finder.WhyCutOff(MetaRange);
 
-    /// <summary>Which voters the catalog lacks for a majority; null if none is known to.</summary>
     public string? WhyNoMajority =>
-        MetaRange is var range && CatalogRange.IsFormed(range) ? _routes.WhyNoMajority(range, isNew: false) : null;
+        MetaRange is var range && CatalogRange.IsFormed(range)
+            ? _routes.Finder.WhyNoMajority(range, isNew: false)
+            : null;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
@@ -113,7 +118,11 @@ internal sealed class MetaCache
     /// <param name="copy">The bytes of a <see cref="CatalogFile"/>, this node's or another one's.</param>
     public void Adopt(byte[]? copy)
     {
-        if (_file?.TryParse(copy) is not var (snapshot, age) || snapshot.Version <= _current?.Version)
+        if (
+            _file?.TryParse(copy) is not var (snapshot, age)
+            || IsBeforeRecovery(snapshot)
+            || snapshot.Version <= _current?.Version
+        )
             return;
         _file.Save(snapshot.Version, copy!);
         lock (_lock)
@@ -133,25 +142,7 @@ internal sealed class MetaCache
     /// <summary>Refreshes the view, if the catalog answers in time.</summary>
     /// <returns>Whether the view is at least as new as this call.</returns>
     public Task<bool> TryRefreshAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        TryAsync(RefreshAsync, timeout, _time, cancellationToken);
-
-    /// <inheritdoc cref="TryRefreshAsync"/>
-    public static async Task<bool> TryAsync(
-        Func<CancellationToken, Task> refresh,
-        TimeSpan timeout,
-        TimeProvider time,
-        CancellationToken cancellationToken
-    )
-    {
-        if (timeout <= TimeSpan.Zero)
-            return false;
-        var running = refresh(cancellationToken);
-        await running
-            .WaitAsync(timeout, time, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        cancellationToken.ThrowIfCancellationRequested();
-        return running.IsCompletedSuccessfully;
-    }
+        CatalogCalls.TryAsync(RefreshAsync, timeout, _time, cancellationToken);
 
     /// <summary>
     /// Writes rows of the catalog, conditional on the catalog row of <paramref name="based"/>, then refreshes.
@@ -175,14 +166,7 @@ internal sealed class MetaCache
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) =>
-        TryWriteAsync(
-            catalog,
-            new WriteCondition(ConditionKind.VersionEquals, based.Version),
-            changes,
-            idempotency,
-            cancellationToken
-        );
+    ) => TryWriteAsync(catalog, RequestRules.IfUnchanged(based), changes, idempotency, cancellationToken);
 
     /// <summary>
     /// The answer of a request that took effect before, or null. It is asked by a write whose condition never holds,
@@ -320,6 +304,8 @@ internal sealed class MetaCache
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
+            if (IsSuperseded)
+                throw Failed(Failure.NotApplied(ErrorCode.Unavailable, Superseded));
             var began = _time.GetTimestamp();
             var catalog = await ReadAsync(leader =>
                     leader.ReadAsync(
@@ -359,6 +345,9 @@ internal sealed class MetaCache
                 _refresh = null;
         }
     }
+
+    private bool IsBeforeRecovery(MetaSnapshot snapshot) =>
+        snapshot.FindRange(RangeId.Meta)?.Generation < MetaRange.Generation;
 
     private void Keep(MetaSnapshot snapshot)
     {

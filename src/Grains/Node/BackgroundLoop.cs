@@ -34,6 +34,9 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
     /// <summary>The number of rounds that have succeeded.</summary>
     public long Rounds => Volatile.Read(ref _rounds);
 
+    /// <summary>Names the loop in logs and metrics.</summary>
+    protected virtual string Name => GetType().Name;
+
     protected TimeProvider Time { get; } = time;
 
     protected ILogger Logger { get; } = logger;
@@ -50,8 +53,7 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
     /// <summary>The longest additional pause after failed rounds.</summary>
     protected virtual TimeSpan LongestBackoff => TimeSpan.FromSeconds(1);
 
-    public void Participate(ISiloLifecycle observer) =>
-        observer.Subscribe(GetType().Name, Stage, StartAsync, StopAsync);
+    public void Participate(ISiloLifecycle observer) => observer.Subscribe(Name, Stage, StartAsync, StopAsync);
 
     public void Dispose()
     {
@@ -71,8 +73,7 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
     protected virtual Meter? CreateMeter() => null;
 
     /// <summary>Loops that have an event id of their own override this.</summary>
-    protected virtual void LogFailure(Exception exception) =>
-        BackgroundLoopLog.Failed(Logger, exception, GetType().Name);
+    protected virtual void LogFailure(Exception exception) => BackgroundLoopLog.Failed(Logger, exception, Name);
 
     /// <summary>The node starts no later stage before this task completes.</summary>
     protected virtual Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -95,14 +96,13 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
         }
 
         if (OutOfMemory.IsCause(exception))
-            BackgroundLoopLog.OutOfMemory(Logger, GetType().Name);
+            BackgroundLoopLog.OutOfMemory(Logger, Name);
         else
             LogFailure(exception);
     }
 
     /// <summary>A round calls this for a failure that it logs itself.</summary>
-    protected void CountFailures(int count) =>
-        Failures.Add(count, new KeyValuePair<string, object?>("loop", GetType().Name));
+    protected void CountFailures(int count) => Failures.Add(count, new KeyValuePair<string, object?>("loop", Name));
 
     private Task StartAsync(CancellationToken cancellationToken)
     {

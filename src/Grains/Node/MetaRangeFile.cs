@@ -21,12 +21,17 @@ internal static class MetaRangeFile
 {
     private const string FileName = "meta.json";
 
-    /// <summary>Whether a found location should replace the known one.</summary>
+    /// <summary>Whether a found location should replace the known one. A recovery raises the generation.</summary>
     public static bool IsNewer(MetaPlace found, MetaPlace known) =>
         CatalogRange.IsFormed(found.MetaRange)
         && (
             !CatalogRange.IsFormed(known.MetaRange)
-            || (found.AsOf > known.AsOf && !IsSame(found.MetaRange, known.MetaRange))
+            || found.MetaRange.Generation > known.MetaRange.Generation
+            || (
+                found.MetaRange.Generation == known.MetaRange.Generation
+                && found.AsOf > known.AsOf
+                && !IsSame(found.MetaRange, known.MetaRange)
+            )
         );
 
     private static bool IsSame(RangeDescriptor left, RangeDescriptor right) =>

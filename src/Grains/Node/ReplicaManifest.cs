@@ -190,6 +190,16 @@ internal sealed class ReplicaManifest
             Write(_content with { MetaOfferedTo = formingReplica });
     }
 
+    /// <summary>Lists a replica whose files have taken the place of another one's, and retires that one's id.</summary>
+    public void Replace(RangeId range, Entry entry) =>
+        Write(
+            _content with
+            {
+                Replicas = _content.Replicas.SetItem(range.Value, entry),
+                Removed = WithRemoved(_content.Removed, range, Find(range)!.Id),
+            }
+        );
+
     /// <summary>The first half of a removal: retires the id, so that it cannot be created again.</summary>
     public void Retire(RangeId range, Guid replica)
     {

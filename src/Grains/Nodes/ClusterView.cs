@@ -1,15 +1,13 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
-using GrainDb.Grains.Replicas;
-using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
@@ -33,6 +31,7 @@ internal sealed partial class ClusterView(
     RangeSizes sizes,
     CopyRoom room,
     MajorityCheck majorities,
+    Elections elections,
     IGrainFactory grains,
     ILocalSiloDetails silo,
     TimeProvider time
@@ -282,16 +281,15 @@ internal sealed partial class ClusterView(
                         .OrThrowAsync(Unanswered);
                 }
                 catch (GrainDbException exception)
-                    when (exception.Failure is { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied })
+                    when (exception.Failure is { Code: ErrorCode.RangeMoved, Outcome: Outcome.NotApplied }
+                        || NotLed.IsAnswer(exception.Failure, range, leader)
+                    )
                 {
                     // It has just handed the range over.
                 }
             }
 
-            await grains
-                .DemandLeaderAsync(range, ElectionReason.Split)
-                .WaitAsync(cancellationToken)
-                .OrThrowAsync(Unanswered);
+            elections.Demand(range, ElectionReason.Split);
             await Task.Delay(ElectionRound, time, cancellationToken);
         }
     }

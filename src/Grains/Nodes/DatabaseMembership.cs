@@ -1,8 +1,9 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Backups;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
@@ -10,6 +11,7 @@ using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 using Microsoft.Extensions.Logging;
@@ -19,9 +21,8 @@ namespace GrainDb.Grains.Nodes;
 /// <summary>
 /// Joins this node to the database, and keeps its view of the catalog fresh. Each round is idempotent: (1) Fetch the
 /// view. If there is no database yet, the first bootstrap node forms the catalog and creates it. (2) Refuse a
-/// database other than the one in the data directory. (3) Write the node's row. (4) On one live node, end dead backup
-/// jobs, complete keyspaces that are being created or deleted, and create the default and system keyspaces once all
-/// bootstrap nodes are up. (5) Delete replicas of deleted ranges.
+/// database other than the one in the data directory. (3) Write the node's row. (4) On one live node, create the
+/// default and system keyspaces once all bootstrap nodes are up. (5) Delete replicas of deleted ranges.
 /// </summary>
 internal sealed class DatabaseMembership(
     NodeOptions node,
@@ -31,7 +32,8 @@ internal sealed class DatabaseMembership(
     MetaFormation formation,
     CutOffRegion cutOff,
     KeyspaceCatalog keyspaces,
-    BackupJobs backups,
+    LeaderRoutes routes,
+    HealthMonitor health,
     BuiltInSagas sagas,
     SagaHomes sagaHomes,
     LiveNodes live,
@@ -99,6 +101,12 @@ internal sealed class DatabaseMembership(
 
     private async Task<string?> JoinAsync(CancellationToken cancellationToken)
     {
+        if (meta.IsSuperseded)
+        {
+            await Task.WhenAll(storage.KnownRanges().Select(range => replicas.HostOf(range).RetireAsync(range)));
+            return MetaCache.Superseded;
+        }
+
         var snapshot = await FetchOrCreateAsync(cancellationToken);
         if (storage.Identity.DatabaseId is not { } joined)
             storage.JoinDatabase(snapshot.Catalog.DatabaseId);
@@ -114,6 +122,8 @@ internal sealed class DatabaseMembership(
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         settings.Compare(snapshot);
+        health.Observe(new HealthInput.Members([.. snapshot.Members.Select(row => row.Name)], snapshot.Lost));
+        routes.ForgetAll(range => snapshot.FindRange(range) is null);
         if (snapshot.FirstLive(live.IsUp, live.HasRemoteNodes) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await RemoveOrphansAsync(snapshot);
@@ -139,9 +149,6 @@ internal sealed class DatabaseMembership(
 
     private static bool IsOfFirstStart(KeyspaceRow row) =>
         row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
-
-    private static bool IsNeededToBeReady(KeyspaceRow row) =>
-        row.State == KeyspaceState.Creating ? IsOfFirstStart(row) : row.Keyspace.IsSystem;
 
     private static string? FindMissingKeyspace(MetaSnapshot snapshot) =>
         SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later
@@ -247,20 +254,17 @@ internal sealed class DatabaseMembership(
 
     private async Task FinishKeyspacesAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {
-        await backups.CleanUpAsync(snapshot, cancellationToken);
-
-        // A user's keyspace may wait for elections, or for nodes that are down. That must not delay this node's start.
-        var unfinished = snapshot.KeyspaceRows.Where(row =>
-            row.State is not (KeyspaceState.Active or KeyspaceState.Restoring)
-        );
-        foreach (var row in FirstReady.IsCompleted ? unfinished : unfinished.Where(IsNeededToBeReady))
-            await FinishKeyspaceAsync(row, cancellationToken);
+        // The node's start does not wait for the next tick of the KeyspaceJob.
+        foreach (
+            var row in snapshot.KeyspaceRows.Where(row => row.State == KeyspaceState.Creating && IsOfFirstStart(row))
+        )
+            await FinishKeyspaceAsync(row.Keyspace, cancellationToken);
         if (snapshot.Catalog.IsFresh && node.BootstrapNodes.All(name => snapshot.FindNode(name) is not null))
             await keyspaces.EnsureAsync(SystemKeyspaces.DefaultKeyspace, cancellationToken);
 
         foreach (
             var later in SystemKeyspaces
-                .Later.Concat(BackupJobs.MissingDefaults(snapshot))
+                .Later.Concat(BackupCleanUp.MissingDefaults(snapshot))
                 .Concat(sagaHomes.Needed(snapshot))
         )
         {
@@ -269,15 +273,12 @@ internal sealed class DatabaseMembership(
                 && !snapshot.IsBeingRestored(later.Name)
                 && meta.Current is { Catalog.IsFresh: false }
             )
-                await FinishKeyspaceAsync(new KeyspaceRow(later, KeyspaceState.Creating), cancellationToken);
+                await FinishKeyspaceAsync(later, cancellationToken);
         }
 
         if (
             meta.Current is { Catalog: { IsFresh: false, HadCache: false } }
-            && await FinishKeyspaceAsync(
-                new KeyspaceRow(SystemKeyspaces.CacheKeyspace, KeyspaceState.Creating),
-                cancellationToken
-            )
+            && await FinishKeyspaceAsync(SystemKeyspaces.CacheKeyspace, cancellationToken)
         )
             await RecordCacheAsync(cancellationToken);
     }
@@ -294,15 +295,12 @@ internal sealed class DatabaseMembership(
     /// it.
     /// </summary>
     /// <returns>True if the keyspace is complete, or if clients already use its name.</returns>
-    private async Task<bool> FinishKeyspaceAsync(KeyspaceRow row, CancellationToken cancellationToken)
+    private async Task<bool> FinishKeyspaceAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken)
     {
         try
         {
-            if (row.State == KeyspaceState.Creating)
-                await keyspaces.EnsureAsync(row.Keyspace, cancellationToken);
-            else if (meta.Current!.FindKeyspace(row.Keyspace.Name) is { IsGoing: true } going)
-                await keyspaces.FinishDeletingAsync(going, cancellationToken);
-            _unfinished.Remove(row.Keyspace.Name);
+            await keyspaces.EnsureAsync(keyspace, cancellationToken);
+            _unfinished.Remove(keyspace.Name);
             return true;
         }
         catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.KeyspaceExists)
@@ -311,9 +309,9 @@ internal sealed class DatabaseMembership(
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
-            if (_unfinished.GetValueOrDefault(row.Keyspace.Name) != exception.Message)
-                DatabaseMembershipLog.KeyspaceUnfinished(Logger, row.Keyspace.Name, exception.Message);
-            _unfinished[row.Keyspace.Name] = exception.Message;
+            if (_unfinished.GetValueOrDefault(keyspace.Name) != exception.Message)
+                KeyspaceJob.LogUnfinished(Logger, keyspace.Name, exception.Message);
+            _unfinished[keyspace.Name] = exception.Message;
             return false;
         }
     }
@@ -330,23 +328,17 @@ internal sealed class DatabaseMembership(
         }
     }
 
-    /// <summary>
-    /// Deletes the files of deleted ranges. Range ids are never reused, so an id below the next one that is missing in
-    /// the view belongs to a deleted range.
-    /// </summary>
+    /// <summary>Deletes the files of deleted ranges.</summary>
     private async Task RemoveOrphansAsync(MetaSnapshot snapshot)
     {
         foreach (var range in storage.KnownRanges())
         {
+            // The replica of a replaced range lists its lost writes first.
             if (
-                range != RangeId.Meta
-                && range.Value < snapshot.Catalog.NextRangeId
-                && snapshot.FindRange(range) is null
+                snapshot.IsDeleted(range)
                 && (snapshot.FindSuccession(range) is null || storage.FindReplica(range) is null)
-            ) // a failover lists its lost writes first
-            {
+            )
                 await ForgetAsync(range);
-            }
         }
     }
 }
@@ -359,7 +351,4 @@ internal static partial class DatabaseMembershipLog
 
     [LoggerMessage(1202, LogLevel.Error, "range {Range} was deleted, but its files could not be")]
     public static partial void NotForgotten(ILogger logger, Exception exception, RangeId range);
-
-    [LoggerMessage(1201, LogLevel.Warning, "keyspace {Keyspace} cannot be created or deleted yet: {Reason}")]
-    public static partial void KeyspaceUnfinished(ILogger logger, string keyspace, string reason);
 }

@@ -1,4 +1,6 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Recovery;
+using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
@@ -16,6 +18,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
@@ -42,6 +45,7 @@ internal sealed class NodeGrain(
     NodeHints hints,
     ConflictSearch conflicts,
     FailoverSurveys surveys,
+    RemainsSurveys remains,
     ClockWatch clocks,
     OpenTransactions transactions,
     RunningCommits commits,
@@ -167,6 +171,9 @@ internal sealed class NodeGrain(
         Task.Run(() => surveys.SurveyReadersAsync(survey));
 
     public Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => Task.Run(() => surveys.SurveyLossAsync(survey));
+
+    public Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey) =>
+        Task.Run(() => remains.AnswerAsync(survey));
 
     public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
 

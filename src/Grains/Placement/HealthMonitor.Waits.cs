@@ -1,5 +1,5 @@
-using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Time;
 
 namespace GrainDb.Grains.Placement;
 
@@ -20,7 +20,7 @@ internal sealed partial class HealthMonitor
         {
             var alarm = _alarm.Token;
             var isSuspected = View.IsAnySuspected;
-            await Quietly(isSuspected ? call.WaitAsync(SlowCall, Time) : call.WaitAsync(alarm));
+            await (isSuspected ? call.WaitAsync(SlowCall, Time) : call.WaitAsync(alarm)).Quietly();
             if (isSuspected && View.IsAnySuspected && !call.IsCompleted)
                 return true;
         }
@@ -45,9 +45,6 @@ internal sealed partial class HealthMonitor
     public Task<T> UnlessSuspectedAsync<T>(string name, Task<T> call) =>
         UnlessAsync(name, static verdict => verdict.IsSuspected, call);
 
-    private static ConfiguredTaskAwaitable Quietly(Task task) =>
-        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-
     private async Task<T> UnlessAsync<T>(string name, Func<NodeVerdict, bool> givesUp, Task<T> call) =>
         await EndsBeforeAsync(name, givesUp, call)
             ? await call
@@ -64,7 +61,7 @@ internal sealed partial class HealthMonitor
                 return false;
             }
 
-            await Quietly(call.WaitAsync(alarm));
+            await call.WaitAsync(alarm).Quietly();
         }
 
         return true;

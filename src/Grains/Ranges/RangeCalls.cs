@@ -1,4 +1,6 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
@@ -18,6 +20,7 @@ namespace GrainDb.Grains.Ranges;
 /// Transactions repeat their steps themselves.
 /// </summary>
 internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvider time, ILogger<RangeCalls> logger)
+    : IRangeCloser
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
 
@@ -40,6 +43,9 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// Nothing can be asked at this moment; another attempt may find somebody.
     /// </exception>
     public IKeyRange Leader(RangeId range) => routes.Find(range, meta.Find(range));
+
+    public ValueTask<Failure?> CloseAsync(RangeId range, TimeSpan timeout, CancellationToken cancellationToken) =>
+        RunAsync(_ => Leader(range).CloseAsync(), isWrite: false, waitsForLeader: true, timeout, cancellationToken);
 
     /// <summary>Runs a plain write until its outcome is certain, it cannot be repeated, or the time is up.</summary>
     /// <param name="attempts">What became of the attempts so far.</param>
@@ -151,7 +157,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
 
             // Only what certainly did not happen is tried again, and only while there is time for it. That a node is
             // down is known soon, and a caller who waits for its return helps nobody.
-            if (!IsWorthAnother(failure, waitsForLeader))
+            if (!RequestRules.IsWorthAnother(failure, waitsForLeader))
                 return TResult.Failed(failure);
             withoutNodeSince = nobody ? withoutNodeSince ?? time.GetTimestamp() : null;
             if (
@@ -200,7 +206,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         && needs
             ?.Invoke(snapshot)
             .OfType<RangeDescriptor>()
-            .Select(range => routes.WhyNoMajority(range, isNew: snapshot.FindSplitInto(range.Id) is not null))
+            .Select(range => routes.Finder.WhyNoMajority(range, isNew: snapshot.FindSplitInto(range.Id) is not null))
             .FirstOrDefault(found => found is not null)
             is { } loss
             ? failure with
@@ -208,10 +214,6 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                 Detail = $"{failure.Detail}; {loss}",
             }
             : failure;
-
-    private static bool IsWorthAnother(Failure failure, bool waitsForLeader) =>
-        failure.Outcome == Outcome.NotApplied
-        && (failure.Code == ErrorCode.RangeMoved || (waitsForLeader && failure.Code == ErrorCode.Unavailable));
 
     /// <summary>What an attempt that ended in an exception means.</summary>
     private static Failure Translate(Exception exception, bool isWrite) =>

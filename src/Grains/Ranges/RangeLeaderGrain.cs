@@ -1,10 +1,13 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Ranges;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -21,19 +24,30 @@ namespace GrainDb.Grains.Ranges;
 [KeepAlive]
 [Immovable]
 internal sealed class RangeLeaderGrain(
+    IGrainContext context,
     NodeOptions node,
     LocalRanges local,
     ReplicaHost host,
     LeaderCampaign campaign,
     LeaderHandover handover,
-    RangeSplits splits
-) : LeaderOperations, IRangeLeaderGrain
+    RangeSplits splits,
+    GarbageCollection garbage,
+    ControlOptions options,
+    TimeProvider time
+) : LeaderOperations, IGrainBase, IRangeLeaderGrain
 {
     private RangeId _range;
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// Why the last campaign was lost, and when. Callers are told for as long as no search would repeat it.
+    /// </summary>
+    private (Failure? Failure, long At) _lost;
+
+    public IGrainContext GrainContext => context;
+
+    public Task OnActivateAsync(CancellationToken token)
     {
-        var key = ReplicaKey.Parse(this.GetPrimaryKeyString());
+        var key = ReplicaKey.Parse(context.GrainId.Key.ToString()!);
         _range = key.Range;
         return key.Node == node.Name
             ? Task.CompletedTask
@@ -42,9 +56,8 @@ internal sealed class RangeLeaderGrain(
 
     public async Task<bool> StandAsync()
     {
-        var reason = Elections.TakeReason(_range, otherwise: ElectionReason.Remote);
-        return local.Find(_range) is not null
-            || (await campaign.RunAsync(_range, reason, activation: null)).Leader is not null;
+        _lost = (await campaign.RunAsync(_range, OrleansNodes.TakeReason()), time.GetTimestamp());
+        return _lost.Failure is null;
     }
 
     public async Task HandOverAsync(string heir)
@@ -63,16 +76,45 @@ internal sealed class RangeLeaderGrain(
     }
 
     public async Task<RangeDescriptor> SplitAsync(byte[]? key) =>
-        await splits.SplitAsync(
-            await FindLeaderAsync() ?? throw new GrainDbException(WhyNoLeader()),
-            key,
-            CancellationToken.None
-        );
+        await splits.SplitAsync(await RequireLeaderAsync(), key, CancellationToken.None);
 
-    protected override RangeLeader? FindLeader() => local.Find(_range);
+    public async Task<Lsn> CheckpointAsync()
+    {
+        await RequireLeaderAsync();
+        return (host.FindSlot(_range)?.Checkpoints is { } checkpoints ? await checkpoints.NowAsync() : null)
+            ?? throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"no checkpoint of range {_range} was written; the node's log says why"
+                )
+            );
+    }
 
-    protected override Task WaitForElectionAsync() => host.AttemptEndedAsync(_range, ElectionTimeout);
+    public async Task<Timestamp> CollectGarbageAsync() => await garbage.CollectAsync(await RequireLeaderAsync());
 
-    protected override Failure WhyNoLeader() =>
-        Failure.NotApplied(ErrorCode.RangeMoved, $"range {_range} is not led on node {node.Name}");
+    /// <remarks>Most calls find a leader at once, and then need nothing of their own.</remarks>
+    protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
+        TRequest request,
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+    ) => local.Find(_range) is { } leader ? ask(leader, request) : AskLaterAsync(request, ask);
+
+    private async ValueTask<TResult> AskLaterAsync<TRequest, TResult>(
+        TRequest request,
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+    )
+        where TResult : IFailable<TResult>? =>
+        await FindLeaderAsync() is { } leader ? await ask(leader, request) : TResult.Failed(WhyNoLeader());
+
+    private async Task<RangeLeader> RequireLeaderAsync() =>
+        await FindLeaderAsync() ?? throw new GrainDbException(WhyNoLeader());
+
+    private async Task<RangeLeader?> FindLeaderAsync()
+    {
+        if (local.Find(_range) is null)
+            await host.AttemptEndedAsync(_range, options.LeaderWait);
+        return local.Find(_range);
+    }
+
+    private Failure WhyNoLeader() =>
+        NotLed.On(_range, node.Name, time.GetElapsedTime(_lost.At) < options.ActionPause * 2 ? _lost.Failure : null);
 }

@@ -1,5 +1,7 @@
+using GrainDb.Engine;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
@@ -26,30 +28,8 @@ internal static partial class ReplicaHostLog
     [LoggerMessage(1304, LogLevel.Information, "range {Range}: this node was not elected: {Reason} (cause: {Cause})")]
     public static partial void NotElected(ILogger logger, RangeId range, string reason, ElectionReason cause);
 
-    [LoggerMessage(1305, LogLevel.Information, "range {Range}: leader is silent; starting an election")]
-    public static partial void Standing(ILogger logger, RangeId range);
-
-    [LoggerMessage(1306, LogLevel.Warning, "range {Range}: replica {Old} is lost; replacing it by {New}")]
-    public static partial void Replacing(ILogger logger, RangeId range, string old, string @new);
-
-    [LoggerMessage(1307, LogLevel.Warning, "range {Range}: replica {Old} is not replaced yet: {Reason}")]
-    public static partial void NotReplaced(ILogger logger, RangeId range, string old, string reason);
-
-    [LoggerMessage(1308, LogLevel.Information, "range {Range}: handing leadership to node {Node}")]
-    public static partial void HandingOver(ILogger logger, RangeId range, string node);
-
     [LoggerMessage(1309, LogLevel.Error, "the supervision of a range failed; the next round continues")]
     public static partial void RoundFailed(ILogger logger, Exception exception);
-
-    [LoggerMessage(
-        1310,
-        LogLevel.Warning,
-        "range {Range}: this leader has no quorum; leaving the range to another node"
-    )]
-    public static partial void GivingUp(ILogger logger, RangeId range);
-
-    [LoggerMessage(1311, LogLevel.Warning, "range {Range}: its row in the catalog is outdated: {Reason}")]
-    public static partial void NotRecorded(ILogger logger, RangeId range, string reason);
 
     [LoggerMessage(
         1313,
@@ -65,21 +45,8 @@ internal static partial class ReplicaHostLog
     )]
     public static partial void Drained(ILogger logger, int count, long milliseconds, int left);
 
-    [LoggerMessage(1315, LogLevel.Information, "range {Range}: moving from {Old} to {New}")]
-    public static partial void Moving(ILogger logger, RangeId range, string old, string @new);
-
-    [LoggerMessage(1316, LogLevel.Warning, "range {Range} does not move to {New} yet: {Reason}")]
-    public static partial void NotMoved(ILogger logger, RangeId range, string @new, string reason);
-
     [LoggerMessage(1317, LogLevel.Error, "range {Range}: a tick of its leader failed; the next tick continues")]
     public static partial void TickFailed(ILogger logger, Exception exception, RangeId range);
-
-    [LoggerMessage(
-        1318,
-        LogLevel.Warning,
-        "range {Range}: the change of its voters {Voters} is not finished yet: {Reason}"
-    )]
-    public static partial void NotFinished(ILogger logger, RangeId range, string voters, string reason);
 
     [LoggerMessage(
         1330,

@@ -30,7 +30,7 @@ internal sealed class ReplicaHost(
     RecordFormats formats,
     TimeProvider time,
     ILogger<ReplicaHost> logger
-) : FamilyHost<ReplicaSlot>(storage, time)
+) : FamilyHost<ReplicaSlot>(storage, time), ILeaderHost
 {
     private readonly ReplicationOptions _options = options with { Pace = new TransferPace(time) };
     private readonly Channel<RangeId> _splits = Channel.CreateUnbounded<RangeId>();
@@ -99,23 +99,20 @@ internal sealed class ReplicaHost(
             Interlocked.CompareExchange(ref frozen, until, known);
     }
 
-    /// <summary>This node's replica where it is in memory; null where it is not.</summary>
+    public IEnumerable<RangeId> OpenRanges => Open.Select(slot => slot.Range);
+
     public ReplicaAcceptor? FindOpen(RangeId range) => FindSlot(range)?.Acceptor;
 
-    /// <summary>
-    /// Leads the range. A leader that serves goes on; otherwise this node campaigns. Callers on this node find the
-    /// leader from then on.
-    /// </summary>
-    /// <param name="descriptor">The range.</param>
-    /// <param name="partitioning">Of its keyspace.</param>
-    /// <param name="reason">Why the node campaigns, for the log.</param>
-    /// <param name="activation">What is to end with the leadership; null for nothing.</param>
-    /// <returns>The leader; or why there is none, and the node that should lead instead where one is known.</returns>
-    public async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
+    public RangeLeader? FindLeader(RangeId range) => local.Find(range);
+
+    public RangeLeader? FindContender(RangeId range) => FindSlot(range)?.Leader;
+
+    public ReplicaDescriptor[]? FindLeftBehind(RangeId range) => FindSlot(range)?.LeftBehind;
+
+    public async Task<Failure?> LeadAsync(
         RangeDescriptor descriptor,
         KeyspacePartitioning partitioning,
-        ElectionReason reason,
-        IGrainContext? activation
+        ElectionReason reason
     )
     {
         var slot = SlotOf(descriptor.Id);
@@ -124,7 +121,7 @@ internal sealed class ReplicaHost(
             && Interlocked.CompareExchange(ref slot.ColdStartSince, Time.GetTimestamp(), 0) == 0;
         try
         {
-            return await LeadAsync(slot, descriptor, partitioning, reason, activation);
+            return await LeadAsync(slot, descriptor, partitioning, reason);
         }
         finally
         {
@@ -142,29 +139,14 @@ internal sealed class ReplicaHost(
             ? Time.GetElapsedTime(since)
             : TimeSpan.Zero;
 
-    /// <summary>Ends the attempt of an activation that is given up.</summary>
-    public void AbortLeading(RangeId range, IGrainContext activation)
+    public async Task HandOverAsync(RangeLeader leader, string transferee)
     {
-        if (FindSlot(range) is { } slot && slot.Activation == activation)
-            slot.Leader?.AbortStart();
+        var slot = SlotOf(leader.Range);
+        using var turn = await slot.EnterAsync();
+        if (slot.Leader == leader)
+            await EndLeadershipAsync(slot, transferee);
     }
 
-    /// <summary>Ends this leader's leadership. The replica stays, as a follower's.</summary>
-    /// <param name="leader">
-    /// Nothing happens when its leadership has ended. The turn is not waited for then: the replica may close or open
-    /// for long, and calls for the range would queue behind the activation that waits here.
-    /// </param>
-    /// <param name="activation">Nothing happens either when another activation on this node took its place.</param>
-    public Task ReleaseAsync(RangeLeader leader, IGrainContext activation) =>
-        FindSlot(leader.Range)?.Leader == leader
-            ? EndLeadershipAsync(leader, slot => slot.Activation == activation)
-            : Task.CompletedTask;
-
-    /// <summary>The same, whichever activation there is, and names the node that is to lead next.</summary>
-    public Task HandOverAsync(RangeLeader leader, string transferee) =>
-        EndLeadershipAsync(leader, _ => true, transferee);
-
-    /// <summary>Waits until an attempt to lead that is under way on this node has ended, but not for ever.</summary>
     public async Task AttemptEndedAsync(RangeId range, TimeSpan timeout)
     {
         if (FindSlot(range) is { } slot && await slot.Turn.WaitAsync(timeout))
@@ -223,31 +205,27 @@ internal sealed class ReplicaHost(
     protected override void TellCheckpointFailed(RangeId range, string reason) =>
         ReplicaHostLog.CheckpointFailed(logger, range, reason);
 
-    private async Task<(RangeLeader? Leader, Failure? Failure, string? SuggestedLeader)> LeadAsync(
+    private async Task<Failure?> LeadAsync(
         ReplicaSlot slot,
         RangeDescriptor descriptor,
         KeyspacePartitioning partitioning,
-        ElectionReason reason,
-        IGrainContext? activation
+        ElectionReason reason
     )
     {
         using var turn = await slot.EnterAsync();
         if (slot.Life is { IsRetired: true } or { State: LifeState.Removed })
-            return (null, Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted"), null);
+            return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted");
         if (IsLeaving)
             return Unavailable($"node {node.Name} is stopping");
-        if (slot.Leader is { IsStopped: false, HoldsRange: true } serving)
-        {
-            slot.Activation = activation ?? slot.Activation; // the earlier activation is gone, or a duplicate
-            return (serving, null, null);
-        }
+        if (slot.Leader is { IsStopped: false, HoldsRange: true })
+            return null;
 
         await EndLeadershipAsync(slot);
         if (WhyNoReplica(descriptor) is { } missing)
             return Unavailable(missing);
         await UseAsync(slot, byLeader: false);
         if (slot.Broken is { } broken)
-            return (null, broken, null);
+            return broken;
         if (slot.Acceptor is not { } acceptor)
             return Unavailable($"range {descriptor.Id} cannot be opened on node {node.Name}: {slot.Life.Problem}");
         var leader = new RangeLeader(
@@ -269,20 +247,19 @@ internal sealed class ReplicaHost(
                 LogsStampTerms = formats.LogsStampTerms,
             }
         );
-        slot.Activation = activation;
         slot.Leader = leader; // from now on it gets its ticks
         if (await loading.ElectAsync(leader) is { } refused)
         {
             slot.NoteEnd(leader);
-            (slot.Leader, slot.Activation) = (null, null);
+            slot.Leader = null;
             ReplicaHostLog.NotElected(logger, descriptor.Id, refused.Detail, reason);
-            return (null, refused, leader.SuggestedLeader);
+            return refused;
         }
 
         local.Add(leader);
         ReplicaHostLog.Leading(logger, descriptor.Id, leader.Epoch.Value, leader.Replica.AppliedLsn.Value, reason);
         _ = WatchAsync(slot, leader);
-        return (leader, null, null);
+        return null;
     }
 
     private void TakeHint(ReplicaAcceptor acceptor, CommitHint hint)
@@ -298,8 +275,7 @@ internal sealed class ReplicaHost(
         }
     }
 
-    private static (RangeLeader?, Failure?, string?) Unavailable(string why) =>
-        (null, Failure.NotApplied(ErrorCode.Unavailable, why), null);
+    private static Failure Unavailable(string why) => Failure.NotApplied(ErrorCode.Unavailable, why);
 
     private async ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(ReplicaSlot slot, bool byLeader)
     {
@@ -307,14 +283,6 @@ internal sealed class ReplicaHost(
             await UseAsync(slot, byLeader);
         // Of a slot that was removed: nothing, for now.
         return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost);
-    }
-
-    private async Task EndLeadershipAsync(RangeLeader leader, Func<ReplicaSlot, bool> mayEnd, string transferee = "")
-    {
-        var slot = SlotOf(leader.Range);
-        using var turn = await slot.EnterAsync();
-        if (slot.Leader == leader && mayEnd(slot))
-            await EndLeadershipAsync(slot, transferee);
     }
 
     private async Task EndLeadershipAsync(ReplicaSlot slot, string transferee)
@@ -325,14 +293,10 @@ internal sealed class ReplicaHost(
         slot.NoteEnd(leader);
         await Task.Run(async () => await leader.HandOverAsync(transferee));
         slot.Leader = null;
-        slot.Activation?.Deactivate(
-            new DeactivationReason(DeactivationReasonCode.ApplicationRequested, "its leadership ended")
-        );
-        slot.Activation = null;
     }
 
     /// <summary>
-    /// A leader that was deposed makes room: its activation ends, the replica goes on as a follower's.
+    /// A leader that was deposed makes room, and the replica goes on as a follower's.
     /// </summary>
     private async Task WatchAsync(ReplicaSlot slot, RangeLeader leader)
     {
@@ -340,7 +304,7 @@ internal sealed class ReplicaHost(
         local.Remove(leader);
         if (leader.Replica.BrokenReason is { } reason && slot.Replica == leader.Replica)
             slot.Break(leader.Replica, reason);
-        await EndLeadershipAsync(leader, _ => true);
+        await HandOverAsync(leader, transferee: "");
     }
 
     /// <summary>

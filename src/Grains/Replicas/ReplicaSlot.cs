@@ -3,6 +3,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -19,12 +20,6 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
 
     /// <summary>Campaigns or leads now; null when nobody does.</summary>
     public volatile RangeLeader? Leader;
-
-    /// <summary>
-    /// The activation of the range's grain on this node, to be ended with <see cref="Leader"/>; null where the node
-    /// leads without one.
-    /// </summary>
-    public volatile IGrainContext? Activation;
 
     /// <summary>What the replica granted since the process began; outlives its closing. In the turn.</summary>
     public (Guid Replica, LeaseMemory Memory)? Leases;

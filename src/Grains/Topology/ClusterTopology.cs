@@ -1,11 +1,11 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
-using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -361,11 +361,11 @@ internal sealed class ClusterTopology(
                 .Awaited(snapshot, operation)
                 .FirstOrDefault(range =>
                     snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual }
-                    && !EventualPartitions.HasEnoughLeft(snapshot, range)
+                    && !PartitionCopies.HasEnoughLeft(snapshot, range)
                 ) is
             { } partition
         )
-            return $"{string.Join(", ", partition.Nodes.Where(snapshot.Lost.Contains))}: lost, and may have the only "
+            return $"{string.Join(", ", partition.Nodes.Where(snapshot.IsGone))}: lost, and may have the only "
                 + $"copies of writes to partition {partition.Id} of keyspace '{partition.Keyspace}'. "
                 + "Start those nodes; with empty data directories if theirs are gone";
         var moves = snapshot.Moves.Where(move => !move.IsReached).ToList();

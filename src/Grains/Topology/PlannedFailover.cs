@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;

@@ -1,4 +1,4 @@
-using GrainDb.Grains.Node;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -13,8 +13,6 @@ internal static class TopologyParts
         services.AddSingleton<PartitionMoves>();
         services.AddSingleton<RuleMoves>();
         services.AddSingleton<PlannedFailover>();
-        services.AddSingleton<StrayReplicas>();
         services.AddSingleton<IClusterTopology, ClusterTopology>();
-        services.AddPart<Balancer>();
     }
 }

@@ -4,7 +4,6 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -26,7 +25,7 @@ internal sealed class TransactionSearch(
     LiveNodes live,
     HealthMonitor health,
     CoordinatorRoutes coordinators,
-    LeaderRoutes leaders,
+    Elections elections,
     HybridLogicalClock clock,
     IGrainFactory grains,
     TimeProvider time
@@ -334,17 +333,9 @@ internal sealed class TransactionSearch(
             if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
                 return new(Timestamp.Zero, false, isPrepared, snapshot is not null && missing.Count == 0);
             foreach (var range in reachable.Take(MaxWakesAtOnce))
-                Wake(range, snapshot);
+                elections.Demand(range, ElectionReason.TransactionSearch);
             await Task.Delay(Pause, time, cancellationToken);
         }
-    }
-
-    private void Wake(RangeId range, MetaSnapshot? snapshot)
-    {
-        if (health.View.IsAnySuspected && snapshot?.FindRange(range) is { } descriptor)
-            leaders.WakeWithoutDirectory(descriptor);
-        else
-            grains.DemandLeaderAsync(range, ElectionReason.TransactionSearch).Ignore();
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
@@ -148,6 +149,10 @@ public interface INodeGrain : IGrainWithStringKey
     /// <summary>Tells what this node knows of the writes that a forced failover would lose.</summary>
     [Alias("survey-loss"), ResponseTimeout("00:01:00")]
     Task<KnownLoss> SurveyLossAsync(LossSurvey survey) => throw new NotSupportedException();
+
+    /// <summary>Tells what a replica has for a recovery; null if it is gone or damaged.</summary>
+    [Alias("survey-remains"), ResponseTimeout("00:01:00")]
+    Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey) => throw new NotSupportedException();
 
     /// <summary>
     /// Refreshes the node's view of the catalog. After it returns, the node acts on every change that was made

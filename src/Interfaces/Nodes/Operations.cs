@@ -35,6 +35,9 @@ public enum OperationKind : byte
 
     /// <summary>Another region becomes the home of what was at home in a region.</summary>
     Failover,
+
+    /// <summary>Ranges that have lost their majority get successors.</summary>
+    Recovery,
 }
 
 /// <summary>How far an operation, or one of its moves, has come.</summary>

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Keys;
+
 namespace GrainDb.Interfaces.Ranges;
 
 /// <summary>
@@ -34,4 +36,14 @@ public interface IRangeLeaderGrain : IGrainWithStringKey, IKeyRange
     /// </exception>
     [Alias("split"), ResponseTimeout("00:00:30")]
     Task<RangeDescriptor> SplitAsync(byte[]? key);
+
+    /// <inheritdoc cref="IKeyRangeGrain.CheckpointAsync"/>
+    /// <remarks>Nodes before 0.3.0 lack it.</remarks>
+    [Alias("checkpoint-here")]
+    Task<Replicas.Lsn> CheckpointAsync() => throw new NotSupportedException();
+
+    /// <inheritdoc cref="IKeyRangeGrain.CollectGarbageAsync"/>
+    /// <remarks>Nodes before 0.3.0 lack it.</remarks>
+    [Alias("collect-here")]
+    Task<Timestamp> CollectGarbageAsync() => throw new NotSupportedException();
 }

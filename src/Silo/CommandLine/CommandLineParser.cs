@@ -11,6 +11,13 @@ public static class CommandLineParser
 {
     private const string ConfigOption = "--config";
 
+    /// <summary>Whether the arguments ask for the form of <c>recover</c> that works on files, and is no verb.</summary>
+    public static bool RecoversCatalog(IReadOnlyList<string> args) =>
+        args is ["recover", ..]
+        && args.Select(arg => SplitInlineValue(arg).Option)
+            .Intersect([Settings.Data.Option, Settings.Node.Option, ConfigOption])
+            .Any();
+
     /// <exception cref="StartRefusedException">The arguments are invalid.</exception>
     public static Invocation Parse(IReadOnlyList<string> args)
     {
@@ -22,6 +29,7 @@ public static class CommandLineParser
         return args switch
         {
             ["wal", ..] => ParseWal(args),
+            ["recover", ..] => ParseRecovery([.. args]),
             ["init", ..] => ParseFounding(args, isMigration: false, Settings.Data),
             ["migrate-membership", ..] => ParseFounding(
                 args,
@@ -48,6 +56,27 @@ public static class CommandLineParser
                     + $"takes only {string.Join(", ", options.Select(option => option.Option))} and {ConfigOption}"
             )
             : new Invocation.Found(where, isMigration);
+    }
+
+    private static Invocation.RecoverCatalog ParseRecovery(List<string> args)
+    {
+        var lost = Take("--lost")?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var plan = Take("--confirm");
+        var where = ParseFounding(args, isMigration: true, Settings.Data, Settings.Node, Settings.Region).Where;
+        return new(where, [.. (lost ?? []).Distinct(StringComparer.Ordinal)], plan);
+
+        string? Take(string option)
+        {
+            var at = args.FindIndex(arg => SplitInlineValue(arg).Option == option);
+            if (at < 0)
+                return null;
+            var inline = SplitInlineValue(args[at]).Value;
+            var value = inline ?? args.ElementAtOrDefault(at + 1);
+            if (value is null or ['-', '-', ..])
+                throw new StartRefusedException($"{option}: needs a value");
+            args.RemoveRange(at, inline is null ? 2 : 1);
+            return value;
+        }
     }
 
     private static Invocation ParseWal(IReadOnlyList<string> args)

@@ -41,6 +41,8 @@ public static class Usage
 
               graindb migrate-membership --node NAME [--data DIR] [--region NAME]
                                         change a stopped database over to its own membership
+              graindb recover --node NAME [--data DIR] [--region NAME] --lost NODES [--confirm PLAN]
+                                        recover a catalog that has lost its majority, on a stopped node
               graindb --help | --version
 
             You can also give each setting in the GrainDb section of a configuration file, or in the environment

@@ -17,6 +17,12 @@ public abstract record Invocation
     /// <param name="IsMigration">Whether the database exists.</param>
     public sealed record Found(Serve Where, bool IsMigration) : Invocation;
 
+    /// <summary>Recover the catalog on a stopped node.</summary>
+    /// <param name="Where">Names the data directory and the node.</param>
+    /// <param name="Lost">The nodes that will not return.</param>
+    /// <param name="Plan">The plan of a preview; null for the preview.</param>
+    public sealed record RecoverCatalog(Serve Where, IReadOnlyList<string> Lost, string? Plan) : Invocation;
+
     public sealed record InspectWal(string Directory) : Invocation;
 
     public sealed record VerifyWal(string Directory) : Invocation;

@@ -105,6 +105,29 @@ internal static class Founding
         );
     }
 
+    /// <summary>
+    /// Gives a stopped node a new group with a new authority, if it is in one. A crash needs a repetition.
+    /// </summary>
+    /// <returns>False if the node uses another membership.</returns>
+    public static bool TryBeginAnew(string data, string node, TextWriter output, TimeProvider time, string? region)
+    {
+        var cluster = ClusterOf(Path.Combine(data, node));
+        var former = cluster.Path + ".former";
+        using (DirectoryLock.Acquire(cluster.Files, Path.Combine(data, node)))
+        {
+            if (!cluster.HasJoined && !Directory.Exists(former))
+                return false;
+            if (!Directory.Exists(former))
+                Directory.Move(cluster.Path, former);
+            else if (Directory.Exists(cluster.Path))
+                Directory.Delete(cluster.Path, recursive: true);
+        }
+
+        Migrate(data, node, output, time, region);
+        Directory.Delete(former, recursive: true);
+        return true;
+    }
+
     /// <summary>Whether <see cref="Init"/> has run in a data directory, and no node has started there since.</summary>
     public static bool IsPrepared(string data) => File.Exists(Path.Combine(data, Prepared));
 

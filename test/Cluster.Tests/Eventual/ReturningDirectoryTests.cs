@@ -3,7 +3,6 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

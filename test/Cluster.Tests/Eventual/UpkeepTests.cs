@@ -3,12 +3,12 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Eventual;

@@ -49,7 +49,7 @@ internal sealed class FakeRanges
         {
             Name = node,
             DataDirectory = "",
-            BootstrapNodes = ["n1"],
+            BootstrapNodes = [node],
         };
         var local = new LocalRanges();
         Clock = new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset);
@@ -82,17 +82,11 @@ internal sealed class FakeRanges
             Time,
             NullLogger<ReplicaHost>.Instance
         );
-        var routes = Routes = new LeaderRoutes(
-            options,
-            local,
-            host,
-            Live,
-            new LeaderSearch(Live, Health, grains, Time),
-            ReplicationOptions.Default,
-            grains,
-            Time
-        );
+        Nodes = new OrleansNodes(options, Live, Health, grains);
+        var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
+        var routes = Routes = new LeaderRoutes(local, host, Live, finder, ControlOptions.Default, grains, Time);
         Cache = new MetaCache(storage, routes, Time);
+        Elections = new Elections(Nodes, Cache, finder);
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
@@ -134,6 +128,10 @@ internal sealed class FakeRanges
     public LeaderRoutes Routes { get; }
 
     public ReplicaHost Host { get; }
+
+    public INodes Nodes { get; }
+
+    public Elections Elections { get; }
 
     public IGrainFactory Grains { get; }
 
@@ -214,9 +212,9 @@ internal sealed class FakeRanges
                 return node;
             }
 
-            return grain != typeof(IKeyRangeGrain) ? throw new NotSupportedException(grain.Name)
-                : (long)key == 0 ? Ranges.Meta
-                : Ranges.Leader(new RangeId((long)key));
+            var range =
+                grain == typeof(IRangeLeaderGrain) ? ReplicaKey.Parse((string)key).Range : new RangeId((long)key);
+            return range == RangeId.Meta ? Ranges.Meta : Ranges.Leader(range);
         }
     }
 
@@ -443,7 +441,11 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     /// <summary>Completes when it is woken for the first time.</summary>
     public TaskCompletionSource Woken { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public override Task WakeAsync() => Task.FromResult(Woken.TrySetResult());
+    public override Task<bool> StandAsync()
+    {
+        Woken.TrySetResult();
+        return Task.FromResult(true);
+    }
 
     public override Task TransferLeaderAsync(string node)
     {

@@ -1,4 +1,5 @@
-using GrainDb.Grains.Maintenance;
+using GrainDb.Engine.Jobs;
+using GrainDb.Grains.Jobs;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 
@@ -24,10 +25,14 @@ public sealed class FormerLogCategoriesTests
         using var provider = new EventLog();
         using var factory = new LoggerFactory([provider], options);
 
-        Assert.Equal(isEnabled, factory.CreateLogger<SupervisorDriver>().IsEnabled(LogLevel.Information));
+        Assert.Equal(isEnabled, factory.CreateLogger<Supervision>().IsEnabled(LogLevel.Information));
     }
 
     [Fact]
     public void Every_class_that_moved_is_where_the_table_says() =>
-        Assert.All(FormerLogCategories.Moved, moved => Assert.NotNull(typeof(NodeStorage).Assembly.GetType(moved.Now)));
+        Assert.All(FormerLogCategories.Moved, moved =>
+            Assert.NotNull(
+                typeof(NodeStorage).Assembly.GetType(moved.Now) ?? typeof(Supervision).Assembly.GetType(moved.Now)
+            )
+        );
 }

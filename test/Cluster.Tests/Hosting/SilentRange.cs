@@ -10,7 +10,7 @@ namespace GrainDb.Cluster.Tests.Hosting;
 /// <summary>
 /// A range that nobody is expected to ask: what a test asks nevertheless, its own kind of range answers.
 /// </summary>
-internal abstract class SilentRange : IKeyRangeGrain
+internal abstract class SilentRange : IKeyRangeGrain, IRangeLeaderGrain
 {
     public virtual ValueTask<WriteResult> WriteAsync(RangeWrite request) => throw Unexpected();
 
@@ -46,6 +46,12 @@ internal abstract class SilentRange : IKeyRangeGrain
     public virtual Task<Lsn> CheckpointAsync() => throw Unexpected();
 
     public virtual Task<Timestamp> CollectGarbageAsync() => throw Unexpected();
+
+    public virtual Task<bool> StandAsync() => throw Unexpected();
+
+    public Task HandOverAsync(string heir) => throw Unexpected();
+
+    public Task<RangeDescriptor> SplitAsync(byte[]? key) => throw Unexpected();
 
     private static InvalidOperationException Unexpected() => new("nobody was expected to ask this");
 }

@@ -1,10 +1,11 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Faults;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -3,7 +3,6 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
@@ -102,7 +101,8 @@ public sealed class NodesDownTests : IAsyncLifetime
                 keyspace,
                 snapshot.Rings.Keys.Single(),
                 KeyspacePlacement.Starts(keyspace),
-                new HashSet<string> { "Silo_0", "Silo_1" }
+                new HashSet<string> { "Silo_0", "Silo_1" },
+                Guid.NewGuid
             );
             isBegun = await meta.TryChangeAsync(
                 snapshot,

@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Placement;
 
 namespace GrainDb.Cluster.Tests.Nodes;

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Nodes;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -78,8 +78,9 @@ public sealed class LeaderTransferTests
             ranges.Live,
             ranges.Health,
             sizes: null!,
-            new CopyRoom(ranges.Cache, ranges.Live, ranges.Health, ranges.Grains, ranges.Time),
+            new CopyRoom(ranges.Cache, ranges.Nodes, ranges.Time),
             majorities: null!,
+            ranges.Elections,
             ranges.Grains,
             silo: null!,
             ranges.Time

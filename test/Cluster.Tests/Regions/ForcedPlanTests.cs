@@ -1,14 +1,14 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Splits;
+using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Changes;
-using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -367,7 +367,7 @@ public sealed class ForcedPlanTests
             ),
         ]);
         var range = View.FindRange(new(1))!;
-        var split = SplitRow.Plan(View, range, [1], range.Replicas, new Epoch(1), name => name != "ap1");
+        var split = SplitRow.Plan(View, range, [1], range.Replicas, new Epoch(1), name => name != "ap1", Guid.NewGuid);
         Apply([
             MetaChange.Put(MetaRows.CatalogKey, View.Catalog with { NextRangeId = 6 }),
             MetaChange.Put(MetaRows.SplitKey(range.Id), split),
@@ -397,7 +397,8 @@ public sealed class ForcedPlanTests
             sources,
             _upTo,
             _node.Clock.Now(),
-            name => name != "us1"
+            name => name != "us1",
+            Guid.NewGuid
         );
         Apply([MetaChange.Put(MetaRows.CatalogKey, catalog), .. rows]);
     }

@@ -5,7 +5,6 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Backups;

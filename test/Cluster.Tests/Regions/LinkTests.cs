@@ -4,7 +4,6 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Links;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;

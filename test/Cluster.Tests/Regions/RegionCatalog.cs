@@ -109,7 +109,8 @@ internal sealed class RegionCatalog
             keyspace,
             region,
             KeyspacePlacement.Starts(keyspace),
-            new HashSet<string>(StringComparer.Ordinal)
+            new HashSet<string>(StringComparer.Ordinal),
+            Guid.NewGuid
         );
         Write(
             MetaChange.Put(

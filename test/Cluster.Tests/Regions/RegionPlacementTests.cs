@@ -1,8 +1,10 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Topology;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 
@@ -175,8 +177,8 @@ public sealed class RegionPlacementTests
         var catalog = new RegionCatalog(3, "eu", "us");
         catalog.Create(Ruled());
         catalog.Patch("ruled", new KeyspaceRegions { Home = "us" });
-        catalog.Write([.. RuleMoves.Begin(catalog.Snapshot, _ => default, default)]);
-        Assert.Empty(RuleMoves.Begin(catalog.Snapshot, _ => default, default));
+        catalog.Write([.. RuleMoves.Begin(catalog.Snapshot, _ => default, default, Guid.NewGuid())]);
+        Assert.Empty(RuleMoves.Begin(catalog.Snapshot, _ => default, default, Guid.NewGuid()));
         var snapshot = catalog.Snapshot;
         var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, spreads: true, _ => default);
         catalog.Write([
@@ -196,7 +198,7 @@ public sealed class RegionPlacementTests
         Assert.Equal(["us1", "us2", "us3"], catalog.Snapshot.Moves[0].Target.Order(StringComparer.Ordinal));
 
         catalog.Patch("ruled", Eu);
-        catalog.Write([.. RuleMoves.Begin(catalog.Snapshot, _ => default, default)]);
+        catalog.Write([.. RuleMoves.Begin(catalog.Snapshot, _ => default, default, Guid.NewGuid())]);
         Assert.Equal(["eu1", "eu2", "eu3"], catalog.Snapshot.Moves[0].Target.Order(StringComparer.Ordinal));
     }
 

@@ -145,9 +145,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
         held.Dispose();
 
         // The third may have stood by itself first.
-        await range
-            .Host(second)
-            .LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Request, activation: null!);
+        await range.Host(second).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Request);
         using var fresh = await range.HoldLeaderAsync([second, third], [second, third]);
         Assert.True(fresh.Leader.Epoch > old.Epoch);
         Assert.False(old.IsStopped, "there are two leaders now");
@@ -188,14 +186,7 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
 
             var standing = range
                 .Order.Select(node =>
-                    range
-                        .Host(node)
-                        .LeadAsync(
-                            range.Descriptor,
-                            KeyspacePartitioning.Range,
-                            ElectionReason.Request,
-                            activation: null!
-                        )
+                    range.Host(node).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Request)
                 )
                 .ToList();
             WriteResult? won = null;

@@ -1,9 +1,8 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Maintenance;
+using GrainDb.Grains.Jobs;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,11 +40,11 @@ public sealed class FailedTransferTests
         var before = Handovers(others[0]);
         votes.Loser = ($"Silo_{best}", range.Id);
         await range.ReleaseAsync(best);
-        var grains = cluster.Service<IGrainFactory>(others[0]);
+        var nodes = cluster.Service<INodes>(others[0]);
         await cluster.UntilAsync(async () =>
         {
             var hasLost = Handovers(others[0]) > before && votes.HasLost;
-            return await grains.AskToCampaignAsync(range.Id, $"Silo_{others[0]}", ElectionReason.Operator) && hasLost;
+            return await nodes.AskToCampaignAsync(nodes.Self, range.Id, ElectionReason.Operator) && hasLost;
         });
         await range.UntilWrittenAsync(others[1], "meanwhile", "value");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled())); // the better node lacks nothing

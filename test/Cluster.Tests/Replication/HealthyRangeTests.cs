@@ -3,7 +3,6 @@ using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -137,28 +136,6 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
         await load.AssertTrueAsync(0);
     }
 
-    [Fact]
-    public async Task A_call_that_reaches_the_old_leader_does_not_take_the_range_from_its_heir()
-    {
-        var range = await WatchedRange.CreateAsync(_cluster, "inherited");
-        var (old, heir) = (range.Order[0], $"Silo_{range.Order[2]}");
-        Engine.Ranges.RangeLeader leader;
-        using (var held = await range.HoldLeaderAsync())
-            leader = held.Leader;
-        var time = _cluster.Service<TimeProvider>(old);
-        var began = time.GetTimestamp();
-        await range.Host(old).HandOverAsync(leader, heir);
-        var result = await _cluster
-            .Service<LeaderCampaign>(old)
-            .RunAsync(range.Id, ElectionReason.Request, DispatchProxy.Create<IGrainContext, NoActivation>());
-
-        Assert.SkipWhen(
-            time.GetElapsedTime(began) >= ControlOptions.Default.TransferGrace,
-            "the machine stood still for the heir's whole turn"
-        );
-        Assert.Equal((null, heir), (result.Leader, result.SuggestedLeader));
-    }
-
     [Theory]
     [InlineData(nameof(ElectionReason.Collection), false)]
     [InlineData(nameof(ElectionReason.Repair), true)]
@@ -167,17 +144,16 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
     {
         var range = await WatchedRange.CreateAsync(_cluster, $"for-{name.ToLowerInvariant()}");
         var (first, reason) = (range.Order[0], Enum.Parse<ElectionReason>(name));
-        var grains = _cluster.Service<IGrainFactory>(range.Order[1]);
+        var elections = _cluster.Service<Elections>(range.Order[1]);
         await range.Host(first).UnloadAsync(range.Id, TestContext.Current.CancellationToken);
 
         range.Host(first).IsLeaving = firstRefuses;
-        await (
-            reason == ElectionReason.Operator
-                ? grains.AskToCampaignAsync(range.Id, $"Silo_{first}", reason)
-                : grains.DemandLeaderAsync(range.Id, reason)
-        );
+        if (reason == ElectionReason.Operator)
+            elections.AskToCampaign(range.Id, $"Silo_{first}", reason);
+        else
+            elections.Demand(range.Id, reason);
 
-        Assert.Null(RequestContext.Get(Elections.ReasonKey));
+        Assert.Null(RequestContext.Get(OrleansNodes.ReasonKey));
         await _cluster.UntilAsync(() =>
             Task.FromResult(
                 _cluster
@@ -199,11 +175,4 @@ public sealed class HealthyRangeTests(ThreeNodes nodes) : IClassFixture<ThreeNod
             GrainDbCluster.Timeout,
             TestContext.Current.CancellationToken
         );
-
-#pragma warning disable CA1852 // A dispatch proxy's base must be open: the proxy derives from it.
-    internal class NoActivation : DispatchProxy
-#pragma warning restore CA1852
-    {
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => null;
-    }
 }

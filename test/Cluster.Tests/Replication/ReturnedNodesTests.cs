@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Maintenance;
+using GrainDb.Grains.Jobs;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -51,34 +51,10 @@ public sealed class ReturnedNodesTests
         var range = await WatchedRange.CreateAsync(cluster, "kept");
         var host = range.Host(range.Order[0]);
 
-        // Its leadership ends with that, and the followers miss nobody. The directory places the range on it again.
+        // Its leadership ends with that, and the followers miss nobody. A request asks it first.
         await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
         using (await host.FindSlot(range.Id)!.EnterAsync())
             Assert.Null((await cluster.PutAsync(range.Order[1], range.Keyspace, "key", "through another")).Failure);
-    }
-
-    [LongFact]
-    public async Task The_grain_of_a_former_leader_makes_room_while_its_replica_is_busy()
-    {
-        using var directory = new TestDirectory();
-        await using var cluster = await StartAsync(directory);
-        var range = await WatchedRange.CreateAsync(cluster, "kept");
-        var host = range.Host(range.Order[0]);
-        var slot = host.FindSlot(range.Id)!;
-        var grain = cluster.Service<IGrainFactory>(range.Order[1]).GetGrain<IKeyRangeGrain>(range.Id.Value);
-        await grain.WakeAsync();
-        await cluster.UntilAsync(() => Task.FromResult(slot.Activation is not null));
-
-        // Turns go in order, so this test has the turn from the moment in which the leadership ends.
-        Task ended;
-        Task<IDisposable> next;
-        using (var held = await range.HoldLeaderAsync())
-            (ended, next) = (host.HandOverAsync(held.Leader, transferee: ""), slot.EnterAsync());
-        using (await next)
-        {
-            await ended;
-            Assert.Null(await Record.ExceptionAsync(grain.WakeAsync));
-        }
     }
 
     private static Task<GrainDbCluster> StartAsync(TestDirectory directory) =>

@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Keyspaces;
+using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

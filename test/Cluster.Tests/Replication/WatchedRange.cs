@@ -75,13 +75,13 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     public RangeLeader? LeaderOn(int node) =>
         Host(node).Open.Where(open => open.Range == Id).Select(open => open.Leader).SingleOrDefault();
 
-    /// <summary>Ends leadership on a node, where there is any, in the name of whoever has it.</summary>
+    /// <summary>Ends leadership on a node, where there is any.</summary>
     public async Task ReleaseAsync(int node)
     {
         foreach (var slot in Host(node).Open.Where(open => open.Range == Id))
         {
             if (slot.Leader is { } leader)
-                await Host(node).ReleaseAsync(leader, slot.Activation!);
+                await Host(node).HandOverAsync(leader, transferee: "");
         }
     }
 

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Topology;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -71,7 +71,7 @@ public sealed class PartitionMovesTests
             }
         );
         var changes = PartitionMoves
-            .Next(snapshot, reports, name => !(lost ?? []).Contains(name))
+            .Next(snapshot, reports, name => !(lost ?? []).Contains(name), Guid.NewGuid)
             .ToDictionary(change => change.Key, change => change.Row!);
         return (
             changes.TryGetValue(MetaRows.RangeKey(Partition), out var range)

@@ -43,7 +43,7 @@ public sealed class ScopedSearchTests : IDisposable
             _ranges.Live,
             _ranges.Health,
             coordinators: null!,
-            _ranges.Routes,
+            _ranges.Elections,
             _ranges.Clock,
             _ranges.Grains,
             _ranges.Time

@@ -1,8 +1,8 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;

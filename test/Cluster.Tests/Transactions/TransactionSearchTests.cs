@@ -92,7 +92,7 @@ public sealed class TransactionSearchTests
             _ranges.Live,
             _ranges.Health,
             coordinators: null!,
-            _ranges.Routes,
+            _ranges.Elections,
             _ranges.Clock,
             _ranges.Grains,
             _ranges.Time

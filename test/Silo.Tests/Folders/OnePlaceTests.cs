@@ -6,7 +6,7 @@ namespace GrainDb.Silo.Tests.Folders;
 /// <summary>Each decision of the control plane has one place. Change that place instead of adding another.</summary>
 public sealed class OnePlaceTests
 {
-    private static readonly string[] Folders = ["Grains", "Engine/Control"];
+    private static readonly string[] Folders = ["Grains", "Engine/Control", "Engine/Jobs"];
 
     private static readonly Lazy<(string Name, string Text)[]> Source = new(() =>
         [
@@ -25,8 +25,8 @@ public sealed class OnePlaceTests
     [Theory]
     [InlineData(@"new RangeLeader\(", "ReplicaHost")]
     [InlineData(@"\.LeadAsync\(", "LeaderCampaign")]
-    [InlineData(@"\.StandAsync\b", "Elections")]
-    [InlineData(@"\.WakeAsync\b", "Elections LeaderRoute SagaSupervisor")] // a probe, and the grain of a saga
+    [InlineData(@"\.StandAsync\b", "OrleansNodes")]
+    [InlineData(@"\.WakeAsync\b", "SagaSupervisor")] // the grain of a saga
     [InlineData(@"bool CanLead\(", "HealthView")]
     [InlineData(@"\b(IsStopping|HasWrongClock)\b", "CampaignGate HealthView NodeHealth NodeVerdict")]
     public void Only_these_files_have(string pattern, string files) =>

@@ -100,9 +100,6 @@ internal sealed record Profile
     /// <summary>Whether somebody places leaders and mends replicas, as a node's host and Orleans do.</summary>
     public bool HasDirector { get; init; } = true;
 
-    /// <summary>Whether the nodes run the real supervisors, which then end leaders that have no quorum.</summary>
-    public bool HasSupervisors { get; init; }
-
     /// <summary>Part of the file operations at which the machine stops.</summary>
     public double CrashPerFileOperation { get; init; }
 

@@ -211,7 +211,7 @@ internal sealed class SimulatedNode
     /// <summary>
     /// Another activation of the range's grain: it stands for leadership and leads until something ends it.
     /// </summary>
-    public async Task LeadAsync(SimulatedRange range, Action? elected = null)
+    public async Task LeadAsync(SimulatedRange range)
     {
         if (FindNewest(range) is not { } newest)
             return;
@@ -258,8 +258,7 @@ internal sealed class SimulatedNode
                 OnOutdated(range, replica.Replica);
             else if (failure.Code == ErrorCode.Corruption && replica.Replica.BrokenReason is null)
                 _cluster.World.Fail($"{Name} cannot lead, though its files are sound: {failure.Detail}");
-            if (failure is null)
-                elected?.Invoke();
+
             await leader.Ended;
         }
         catch (ObjectDisposedException)
@@ -276,7 +275,7 @@ internal sealed class SimulatedNode
     private void Tick(RangeLeader leader)
     {
         leader.Tick();
-        if (_cluster.Profile.HasSupervisors || leader is not { IsStopped: false, ShouldGiveUp: true })
+        if (leader is not { IsStopped: false, ShouldGiveUp: true })
             return;
         Trace($"gives range {leader.Range} up");
         Process!.Start(() => leader.DisposeAsync().AsTask());

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
@@ -37,7 +38,7 @@ internal static class Commands
           --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
-          --control     of the control plane; variants: see ControlFaults
+          --control     of the control plane; variants: see ControlFaults and FailoverFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -113,7 +114,7 @@ internal static class Commands
         }
 
         Type[] lists =
-            isControl ? [typeof(ControlFaults)]
+            isControl ? [typeof(ControlFaults), typeof(FailoverFaults)]
             : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
             :
             [

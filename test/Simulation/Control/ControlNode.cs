@@ -1,111 +1,213 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Jobs.Moves;
+using GrainDb.Engine.Jobs.Recovery;
+using GrainDb.Engine.Jobs.Splits;
+using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Simulation.Control;
 
-/// <summary>Drives the control plane of one process, as the grains and loops of a real node do.</summary>
-internal sealed class ControlNode : IHandoverHost
+/// <summary>One process with the control plane and the jobs of a real node. It connects and ticks them.</summary>
+internal sealed class ControlNode
 {
     private static readonly ControlOptions Options = ControlOptions.Default;
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan CatalogInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan UnloadAfter = TimeSpan.FromSeconds(15);
+    private static readonly BalancerOptions Balancing = new(TimeSpan.FromSeconds(2));
 
     private readonly ControlCluster _cluster;
-    private readonly SimulatedNode _node;
-    private readonly TimeProvider _time;
+    private readonly Random _random;
     private readonly NodeHealth _health;
-    private readonly RangeSupervisors _supervisors;
+    private readonly RangeObserver _observer;
+    private readonly Elections _elections;
     private readonly LeaderHandover _handover;
-    private ReplicaDescriptor[] _order;
-    private Task _turn = Task.CompletedTask;
+    private readonly SplitFilling _filling;
 
-    public ControlNode(ControlCluster cluster, SimulatedNode node, TimeSpan phase)
+    public ControlNode(ControlCluster cluster, ControlMachine machine, Random random)
     {
-        (_cluster, _node, _time, _order, Process) = (cluster, node, node.Clock, cluster.Order, node.Process!);
-        _health = new NodeHealth(Name, Options, lostAfter: TimeSpan.MaxValue);
-        _supervisors = new RangeSupervisors(Options, _time);
-        _handover = new LeaderHandover(this, _supervisors, Options, _time);
-        Every(Options.PingInterval, phase, PingAll);
-        Every(Options.TickInterval, phase, () => Process.Start(TickAsync));
-        Every(CatalogInterval, phase, () => _order = cluster.Order);
+        (_cluster, _random, Machine) = (cluster, random, machine);
+        Process = new(cluster.World, Name, random);
+        Time = new NodeClock(Process, machine.Clocks, random);
+        Timestamps = new(Time, Profile.MaxClockOffset);
+        _health = new(Name, Options, lostAfter: TimeSpan.MaxValue);
+        (Calls, Replicas, Catalog, Requests) = (new(cluster, this), new(cluster, this), new(cluster, this), new(this));
+        Finder = new(Calls, Replicas, Options, Time);
+        (_observer, _elections) = (new(Calls, Replicas, Catalog), new(Calls, Catalog, Finder));
+        var (supervisors, splitCatalog) = (new RangeSupervisors(Options, Time), new SplitCatalog(Catalog, Time));
+        _handover = new(Calls, Replicas, _elections, supervisors, Options, Time);
+        Campaign = new(Calls, Replicas, Catalog, splitCatalog, _observer, Timestamps, Options, Time);
+
+        var (requests, room) = (new MetaRequests(Catalog, Time), new CopyRoom(Catalog, Calls, Time));
+        var (majorities, made) = (
+            new MajorityCheck(Catalog, Calls, Finder, _elections, Options, Time),
+            new KeyspaceReplicas(Calls, Time)
+        );
+        var keyspaces = new KeyspaceJob(requests, Calls, made, Requests, majorities, Time, Log<KeyspaceJob>());
+        Keyspaces = new(Calls, requests, keyspaces, made, majorities, Timestamps, Time);
+        Splits = new(
+            Calls,
+            ReplicationOptions.Default,
+            Catalog,
+            requests,
+            splitCatalog,
+            room,
+            _elections,
+            Time,
+            Log<RangeSplits>()
+        );
+        _filling = new(Calls, Replicas, Replicas, Catalog, _elections, Time, Log<SplitFilling>());
+        (Surveys, Remains) = (new(Calls, Replicas, Replicas, Catalog), new(Calls, Replicas, Catalog));
+        Failover = new(Catalog, requests, Calls, Timestamps, Time, Log<ForcedFailover>());
+        Recovery = new(Calls, Catalog, requests, Timestamps, Time, Log<RangeRecovery>());
+        Supervise(supervisors, room);
+        RunJobs(keyspaces, room);
+        Every(() => Options.PingInterval, PingAll);
+        Every(() => ReplicationOptions.Default.HeartbeatInterval / 2, Replicas.TickLeaders);
+        Every(() => CatalogInterval, () => Process.Start(MaintainAsync));
     }
 
-    public string Name => _node.Name;
-
-    public SimulatedProcess Process { get; }
-
+    public string Name => Machine.Name;
     public HealthView Health => _health.View;
+    public ControlMachine Machine { get; }
+    public SimulatedProcess Process { get; }
+    public TimeProvider Time { get; }
+    public HybridLogicalClock Timestamps { get; }
+    public ControlCalls Calls { get; }
+    public ControlReplicas Replicas { get; }
+    public ControlCatalog Catalog { get; }
+    public ControlRequests Requests { get; }
+    public LeaderFinder Finder { get; }
+    public LeaderCampaign Campaign { get; }
+    public KeyspaceCatalog Keyspaces { get; }
+    public RangeSplits Splits { get; }
+    public FailoverSurveys Surveys { get; }
+    public RemainsSurveys Remains { get; }
+    public ForcedFailover Failover { get; }
+    public RangeRecovery Recovery { get; }
 
-    public bool IsDraining { get; private set; }
+    public IReadOnlyList<NodePing> Observe(HealthInput input) => _health.Step(input, Time.GetElapsedTime(0));
 
-    public RangeLeader? Leader => Process.IsAlive && _node.LeadersOf(_cluster.Range) is [.., var last] ? last : null;
+    /// <summary>The search of a request asks this node to campaign.</summary>
+    public void GetRequest(RangeId range) => Process.Start(() => Campaign.RunAsync(range, ElectionReason.Request));
 
-    private RangeId Range => _cluster.Range.Descriptor.Id;
-
-    public IReadOnlyList<NodePing> Observe(HealthInput input) => _health.Step(input, _time.GetElapsedTime(0));
-
-    /// <summary>A request that finds no leader reaches this node.</summary>
-    public void GetRequest() => Process.Start(() => CampaignAsync(ElectionReason.Request, isChosen: false));
-
-    public async Task DrainAsync()
+    public Task DrainAsync()
     {
-        IsDraining = true;
+        Replicas.IsLeaving = true;
         var notice = new HealthInput.StopNotice(Name);
         foreach (var other in _cluster.Names.Where(other => other != Name))
             _cluster.Network.Tell(Process, other, notice, () => _cluster[other].Observe(notice));
-        if (Leader is { } leader && Transferees.ForDrain(Facts(leader)) is [_, ..] transferees)
-            await _handover.DrainAsync(leader, transferees, CancellationToken.None);
-    }
-
-    public async Task StepDownAsync(RangeLeader leader, string transferee)
-    {
-        var turn = await EnterAsync();
-        await leader.HandOverAsync(transferee);
-        turn.SetResult();
-        GetRequest(); // of a client that has not heard of the handover
-    }
-
-    public async Task<bool> AskToCampaignAsync(
-        RangeId range,
-        string node,
-        ElectionReason reason,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) =>
-        await _cluster.Network.CallAsync<object>(
-            Process,
-            node,
-            reason,
-            async () => await _cluster[node].CampaignAsync(reason, isChosen: true),
-            timeout,
-            mayRepeat: false
-        )
-            is true;
-
-    /// <summary>There is no grain directory. The demand is lost, and the supervisors must do without it.</summary>
-    public void DemandLeader(RangeId range, ElectionReason reason) => _node.Trace($"demands a leader: {reason}");
-
-    private RangeFacts Facts(RangeLeader? leader) =>
-        new(Name, _order, ReplicaFacts.Of(_node.NewestOf(_cluster.Range), leader, Health), Health)
-        {
-            IsDraining = IsDraining,
-            IsAlwaysLed = true,
-        };
-
-    private void Every(TimeSpan pause, TimeSpan phase, Action work) =>
-        Process.Start(async () =>
-        {
-            await Task.Delay(phase, _time);
-            while (true)
+        return Task.WhenAll(
+            Replicas.OpenRanges.Select(async range =>
             {
-                work();
-                await Task.Delay(pause, _time);
-            }
-        });
+                if (
+                    Replicas.FindContender(range) is { } leader
+                    && Transferees.ForDrain(_observer.Observe(range, leader)) is [_, ..] transferees
+                )
+                    await _handover.DrainAsync(leader, transferees, CancellationToken.None);
+            })
+        );
+    }
+
+    public async Task FinishSplitsAsync(RangeId range, Task before)
+    {
+        await before.Quietly();
+        await _filling.FinishSplitsAsync(range, static () => { }, CancellationToken.None);
+    }
+
+    public void OnDisk(Action work) =>
+        _cluster.World.Schedule(
+            TimeSpan.FromMicroseconds(_random.Next(_random.Next(20) == 0 ? 30_000 : 400)),
+            Process,
+            work
+        );
+
+    public void Trace(string line) => _cluster.World.Trace.Write(_cluster.World, Process, line);
+
+    private void Supervise(RangeSupervisors supervisors, CopyRoom room)
+    {
+        var fresh = new NewReplicas(Calls, Catalog, room);
+        var voters = new VoterChanges(Calls, Catalog, room, fresh, _handover, Time, Log<Supervision>());
+        var readers = new ReaderChanges(Catalog, Calls, fresh, room, Log<ReaderChanges>());
+        Process.Died = readers.Dispose;
+        var supervision = new Supervision(
+            Calls,
+            Replicas,
+            Catalog,
+            _observer,
+            supervisors,
+            _handover,
+            _elections,
+            voters,
+            readers,
+            Splits,
+            Log<Supervision>()
+        );
+        Every(
+            () => Options.TickInterval,
+            () => supervision.Tick(thrown => _cluster.World.Fail($"{Name}: {thrown}"), CancellationToken.None)
+        );
+    }
+
+    private void RunJobs(KeyspaceJob keyspaces, CopyRoom room)
+    {
+        var sizes = new RangeSizes(Catalog, Calls, ReplicationOptions.Default, Time);
+        var (partitions, rules) = (
+            new PartitionMoves(Catalog, Calls, room, Options, Time),
+            new RuleMoves(Catalog, Calls, sizes, Time)
+        );
+        var filling = new SuccessorFilling(Calls, Replicas, Catalog, _elections, Log<ReplacedReplicas>());
+        IJob[] jobs =
+        [
+            new Balancer(Calls, Catalog, sizes, partitions, rules, _elections, Balancing, Time, Log<Balancer>()),
+            new StrayReplicas(Calls, Replicas, Catalog, Time, Log<Balancer>()),
+            new RangeDemands(Calls, Replicas, Replicas, _elections, Options, Time),
+            keyspaces,
+            filling,
+            new ReplacedReplicas(Calls, Replicas, Catalog, filling, _cluster.Checks, Log<ReplacedReplicas>()),
+        ];
+        foreach (var job in jobs)
+        {
+            var scheduler = new JobScheduler(job, Calls, Catalog, Options, Time);
+            Every(() => job.Interval, () => scheduler.Tick(CancellationToken.None));
+        }
+    }
+
+    private async Task MaintainAsync()
+    {
+        await Catalog.RefreshAsync(CancellationToken.None).Quietly();
+        if (Catalog.Current is not { } view)
+            return;
+        foreach (var range in Replicas.Ranges)
+        {
+            if (view.IsDeleted(range) && view.FindSuccession(range) is null)
+                await Replicas.ForgetAsync(range);
+            else if (Replicas.IdleFor(range) > UnloadAfter && !AlwaysLedRanges.On(view, Name).Contains(range))
+                await Replicas.UnloadAsync(range, CancellationToken.None);
+            else if (Replicas.FindOpen(range)?.Replica is { HasSplitKeysInFiles: true } split)
+                split.Checkpoint(CancellationToken.None);
+        }
+    }
+
+    private void Every(Func<TimeSpan> pause, Action work)
+    {
+        _cluster.World.Schedule(pause() * _random.NextDouble(), Process, Round);
+
+        void Round()
+        {
+            work();
+            _cluster.World.Schedule(pause() / Machine.Clocks.Rate, Process, Round);
+        }
+    }
 
     private void PingAll()
     {
@@ -120,73 +222,27 @@ internal sealed class ControlNode : IHandoverHost
             ping.Node,
             "ping",
             () => new ValueTask<string>("pong"),
-            CallTimeout,
+            PingTimeout,
             mayRepeat: false
         );
         Observe(new HealthInput.PingEnded(ping, answer is not null));
     }
 
-    private async Task TickAsync()
+    private TraceLog<T> Log<T>() => new(this);
+
+    private sealed class TraceLog<T>(ControlNode node) : ILogger<T>
     {
-        var leader = Leader;
-        var effect = _supervisors.Step(Range, new SupervisorInput.Tick(Facts(leader), DueStep.None));
-        if (effect is SupervisorEffect.ReadCatalog)
-        {
-            _order = _cluster.Order;
-            effect = _supervisors.Step(Range, new SupervisorInput.CatalogRead(Facts(leader)));
-        }
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
 
-        if (effect is null)
-            return;
-        _node.Trace($"supervisor: {effect}");
-        switch (effect)
-        {
-            case SupervisorEffect.Campaign campaign:
-                await CampaignAsync(campaign.Reason, isChosen: true);
-                break;
-            case SupervisorEffect.HandOver next:
-                _cluster.Handovers.Add((Name, next.Node, _cluster.World.Elapsed));
-                await _handover.RunAsync(leader!, next.Node, next.Reason, CancellationToken.None);
-                break;
-            case SupervisorEffect.StepDown:
-                leader!.SkipDrain();
-                await leader.DisposeAsync();
-                break;
-            default:
-                _cluster.World.Fail($"{Name} wants {effect}, although there are no regions and no jobs");
-                break;
-        }
-    }
+        public bool IsEnabled(LogLevel logLevel) => node.Process.World.Trace.IsOn;
 
-    private async Task<bool> CampaignAsync(ElectionReason reason, bool isChosen)
-    {
-        if (CampaignGate.Check(Facts(Leader), isChosen, Options) is not null)
-            return false;
-
-        var turn = await EnterAsync();
-        if (Leader is not { IsStopped: false, HoldsRange: true })
-        {
-            await _node.StopLeadingAsync(_cluster.Range);
-            _cluster.Campaigns.Add((Name, reason));
-            var ended = new TaskCompletionSource();
-            Process.Start(async () =>
-            {
-                await _node.LeadAsync(_cluster.Range, elected: ended.SetResult);
-                ended.TrySetResult();
-            });
-            await ended.Task;
-        }
-
-        turn.SetResult();
-        return Leader is { IsStopped: false };
-    }
-
-    /// <summary>Leaderships of a replica begin and end one at a time. Complete the result to let the next in.</summary>
-    private async Task<TaskCompletionSource> EnterAsync()
-    {
-        var (before, turn) = (_turn, new TaskCompletionSource());
-        _turn = turn.Task;
-        await before;
-        return turn;
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => node.Trace(formatter(state, exception));
     }
 }

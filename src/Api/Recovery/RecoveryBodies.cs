@@ -1,0 +1,51 @@
+using System.ComponentModel;
+using System.Text.Json.Serialization;
+using GrainDb.Api.Regions;
+
+namespace GrainDb.Api.Recovery;
+
+/// <summary>The body of <c>POST /v1/admin/recover</c>.</summary>
+internal sealed record RecoveryBody
+{
+    [Description("Nodes that will not return. Replicas that their nodes report as gone or damaged count too.")]
+    public IReadOnlyList<string>? LostNodes { get; init; }
+
+    [Description("One keyspace to recover. All by default.")]
+    public string? Keyspace { get; init; }
+
+    [Description("The plan of a preview. Without it the answer is the preview, and nothing is done.")]
+    public string? Confirm { get; init; }
+}
+
+/// <summary>What a recovery would do now.</summary>
+internal sealed record RecoveryPreviewView(
+    [property: Description("Send it back to confirm.")] string Plan,
+    [property: Description("Ranges that go on from a replica.")] IReadOnlyList<StrandedRangeView> Ranges,
+    [property: Description("Ranges of which nothing remains. They begin empty.")]
+        IReadOnlyList<StrandedRangeView> Empty,
+    [property: Description("The newest backup of this node, if a range begins empty.")] string? NewestBackup,
+    [property: Description("Whether the lost replicas would be a majority, if they ran somewhere.")] bool MayStillServe,
+    IReadOnlyList<TornTransactionView> TornTransactions,
+    IReadOnlyList<string> Warnings
+);
+
+/// <summary>A range without a majority.</summary>
+internal sealed record StrandedRangeView(
+    string Keyspace,
+    long Range,
+    [property: Description("Its first routing key, as base64url.")] string Start64,
+    [property: Description("The routing key after it; null for the last range.")] string? End64,
+    [property: Description("The nodes of its lost voters.")] IReadOnlyList<string> Lost,
+    [property: Description("The node of the newest replica that remains.")] string? Source,
+    long Keys,
+    [property: Description("Later writes are lost. RFC 3339; null if the source has no record.")] string? LastRecordAt
+);
+
+/// <summary>Reads the body as strictly as <see cref="Requests.JsonBody"/> says.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    AllowDuplicateProperties = false
+)]
+[JsonSerializable(typeof(RecoveryBody))]
+internal sealed partial class RecoveryJson : JsonSerializerContext;

@@ -1,0 +1,43 @@
+using GrainDb.Api.Access;
+using GrainDb.Api.Keys;
+using GrainDb.Api.OpenApi;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace GrainDb.Api.Recovery;
+
+internal static class RecoveryRoutes
+{
+    public static void MapRecovery(this IEndpointRouteBuilder routes, RecoveryApi api) =>
+        routes
+            .MapPost("/v1/admin/recover", (Delegate)api.RecoverAsync)
+            .WithName("recover")
+            .WithTags("Administration")
+            .WithSummary("Recover ranges without a majority")
+            .Needs(Permission.Admin)
+            .WithDescription(
+                "Each strong range whose remaining voters are no majority goes on from its newest replica. "
+                    + "Writes that only the lost replicas had are lost."
+            )
+            .WithHeader(
+                KeyRequest.TimeoutHeader,
+                "Time limit of the request, not of the operation: 60s by default and at most."
+            )
+            .WithJsonBody(typeof(RecoveryBody), required: true)
+            .WithAnswer(StatusCodes.Status200OK, "The preview. Nothing was done.", typeof(RecoveryPreviewView))
+            .WithAnswer(
+                StatusCodes.Status202Accepted,
+                "The operation; GET its Location for progress.",
+                typeof(OperationView)
+            )
+            .WithErrors(
+                ErrorCode.NodeNotFound,
+                ErrorCode.KeyspaceNotFound,
+                ErrorCode.WouldLoseReplicas,
+                ErrorCode.PlanOutdated
+            )
+            .WithErrors(ErrorCode.RegionUnreachable, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown)
+            .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
+}

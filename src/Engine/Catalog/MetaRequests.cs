@@ -1,0 +1,134 @@
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Catalog;
+
+/// <summary>
+/// The catalog for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart.
+/// What certainly did not happen because it has no leader is tried again, as <c>RangeCalls</c> does for
+/// keys, until the caller's time or <see cref="RetryTimeout"/> is over. The node's own loops use
+/// <see cref="ICatalog"/>: they come again anyway.
+/// </summary>
+internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
+{
+    /// <summary>
+    /// Most time of one step, however late the caller's deadline is. An election takes a second or two.
+    /// </summary>
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    /// <inheritdoc cref="ICatalog.RefreshAsync"/>
+    public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
+        RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
+
+    /// <summary>The same, but in a region that is cut off from the catalog it returns the last known view.</summary>
+    public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RefreshAsync(cancellationToken);
+        }
+        catch (GrainDbException exception)
+            when (exception.Failure.Code == ErrorCode.RegionUnreachable && meta.Current is { } last)
+        {
+            return last;
+        }
+    }
+
+    /// <summary>Refreshes the view, and returns whether the catalog has answered in time.</summary>
+    public Task<bool> TryRefreshAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        CatalogCalls.TryAsync(RefreshAsync, timeout, time, cancellationToken);
+
+    /// <summary>
+    /// Finds an active keyspace. This node's view may be older than the keyspace: then the catalog tells.
+    /// </summary>
+    /// <returns>Null if there is none.</returns>
+    /// <exception cref="GrainDbException">The catalog did not answer in time.</exception>
+    public async ValueTask<KeyspaceMap?> FindKeyspaceAsync(
+        string name,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (meta.Current?.FindActive(name) is { } known)
+            return known;
+        var isNew = await TryRefreshAsync(timeout, cancellationToken);
+        return meta.Current?.FindActive(name) is { } map ? map
+            : isNew ? null
+            : throw new GrainDbException(
+                meta.WhyCutOff
+                    ?? Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"this node does not know keyspace '{name}' and cannot look it up, "
+                            + "because the catalog does not answer"
+                    )
+            );
+    }
+
+    /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
+    public async Task<bool> TryChangeAsync(
+        MetaSnapshot based,
+        CatalogRow catalog,
+        IEnumerable<MetaChange> changes,
+        CancellationToken cancellationToken
+    ) => (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
+
+    /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
+    public Task<MetaChangeResult> TryChangeAsync(
+        MetaSnapshot based,
+        CatalogRow catalog,
+        IEnumerable<MetaChange> changes,
+        IdempotencyStamp? idempotency,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(() => meta.TryChangeAsync(based, catalog, changes, idempotency, cancellationToken), cancellationToken);
+
+    /// <inheritdoc cref="ICatalog.FindRepeatedAsync"/>
+    public Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
+        IdempotencyStamp idempotency,
+        CancellationToken cancellationToken
+    ) => RunAsync(() => meta.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
+
+    /// <summary>
+    /// The same for a step of several reads and conditional writes, which can be run again from its beginning.
+    /// </summary>
+    public Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken) =>
+        RunAsync(
+            async () =>
+            {
+                await step();
+                return true;
+            },
+            cancellationToken
+        );
+
+    private async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken, bool isRead = false)
+    {
+        var budget = new TimeBudget(time, RetryTimeout);
+        GrainDbException? failed = null;
+        while (true)
+        {
+            try
+            {
+                return await attempt();
+            }
+            catch (GrainDbException exception)
+                when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
+            {
+                failed = meta.WhyNoMajority is { } loss
+                    ? new(exception.Failure with { Detail = $"{exception.Failure.Detail}; {loss}" })
+                    : exception;
+            }
+            catch (OperationCanceledException) when (isRead && failed is not null)
+            {
+                throw failed;
+            }
+
+            await Task.Delay(Pause, time, cancellationToken).Quietly();
+            if (cancellationToken.IsCancellationRequested || budget.IsOver)
+                throw failed; // why, rather than that the time is over
+        }
+    }
+}

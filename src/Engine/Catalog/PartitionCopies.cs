@@ -1,0 +1,50 @@
+using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Catalog;
+
+/// <summary>What the catalog says about the replicas of an eventual partition.</summary>
+internal static class PartitionCopies
+{
+    /// <summary>
+    /// Whether the replicas that are not lost have everything that a quorum acknowledged: every quorum of a region has
+    /// one of them. A region that seems lost may only be cut off, and go on writing. So the partition does without a
+    /// region only if an operator has taken it out of the keyspace, and another region has enough.
+    /// </summary>
+    public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range)
+    {
+        var regions = range
+            .Replicas.GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
+            .Select(region =>
+                (
+                    HasEnough: There(snapshot, [.. region]).Length * 2 >= region.Count(),
+                    IsGivenUp: IsGivenUp(snapshot, range, region.First().Node)
+                )
+            )
+            .ToList();
+        return regions.Exists(region => region.HasEnough)
+            && regions.TrueForAll(region => region.HasEnough || region.IsGivenUp);
+    }
+
+    /// <summary>
+    /// Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
+    {
+        var regions = nodes
+            .Distinct(StringComparer.Ordinal)
+            .Where(name => snapshot.RegionOf(name) is not null)
+            .ToDictionary(name => name, name => snapshot.RegionOf(name)!, StringComparer.Ordinal);
+        return regions.Values.Distinct(StringComparer.Ordinal).Count() > 1 ? regions : null;
+    }
+
+    /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
+    public static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
+        snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies
+        && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
+
+    /// <summary>Those whose nodes are neither lost nor removed.</summary>
+    public static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) =>
+        [.. replicas.Where(replica => !snapshot.IsGone(replica.Node))];
+}

@@ -1,0 +1,80 @@
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Control;
+
+/// <summary>
+/// The cluster as one node reaches it. The calls to a node are those of <c>INodeGrain</c>. One that fails may throw
+/// anything, and may have had its effect.
+/// </summary>
+internal interface INodes
+{
+    /// <summary>This node's name.</summary>
+    string Self { get; }
+
+    /// <summary>This node's region.</summary>
+    string Region { get; }
+
+    HealthView Health { get; }
+
+    /// <summary>Whether the database has regions with a membership of their own.</summary>
+    bool HasLinkedRegions { get; }
+
+    bool IsUp(string node) => Health[node].IsUp;
+
+    /// <summary>Names the unreachable regions of a strong range if they leave it no majority; otherwise null.</summary>
+    string? FindCutOff(RangeDescriptor range);
+
+    /// <summary>Reads the membership now: a node that became active a moment ago may not be known here yet.</summary>
+    Task RefreshMembershipAsync(CancellationToken cancellationToken);
+
+    /// <summary>An id that nothing else has.</summary>
+    Guid NewId();
+
+    /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
+    Task<T> RunAsync<T>(Func<T> work);
+
+    /// <summary>
+    /// Waits until a call to a node ends, however it does. Returns false if the node is silent before.
+    /// </summary>
+    Task<bool> EndsBeforeSilenceAsync(string node, Task call);
+
+    /// <exception cref="TimeoutException">The node is silent. The call may still reach it.</exception>
+    async Task<T> UnlessSilentAsync<T>(string node, Task<T> call) =>
+        await EndsBeforeSilenceAsync(node, call)
+            ? await call
+            : throw new TimeoutException($"node {node} does not answer");
+
+    /// <summary>Asks a node to campaign unless it leads, and returns whether it leads.</summary>
+    Task<bool> AskToCampaignAsync(string node, RangeId range, ElectionReason reason);
+
+    Task<NodeReport> ReportAsync(string node);
+
+    Task<ReplicaSize[]> MeasureAsync(string node);
+
+    Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation);
+
+    Task<Failure?> RemoveReplicaAsync(string node, RangeId range, Guid replica, Epoch epoch);
+
+    Task RetireReplicasAsync(string node, RangeId[] ranges);
+
+    Task FreezeReplicasAsync(string node, RangeId[] ranges);
+
+    Task<Failure?> ReserveRoomAsync(string node, RoomRequest request);
+
+    Task<RefusedCopy[]> GetRefusedCopiesAsync(string node);
+
+    Task<MetaKnowledge> GetMetaKnowledgeAsync(string node);
+
+    Task RefreshViewAsync(string node);
+
+    Task<ReaderSnapshots[]> SurveyReadersAsync(string node, ReaderSurvey survey);
+
+    Task<KnownLoss> SurveyLossAsync(string node, LossSurvey survey);
+
+    Task<ReplicaRemains?> SurveyRemainsAsync(string node, RemainsSurvey survey);
+}

@@ -1,0 +1,59 @@
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Control;
+
+/// <summary>What is known of a node.</summary>
+/// <param name="Absence">Why it cannot help, such as <c>is down</c>; null if it may.</param>
+/// <param name="Replicas">Its replicas; null without a report.</param>
+internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<RangeId, ReplicaReport>? Replicas)
+{
+    public static NodeFacts Down => new("is down", null);
+
+    public static NodeFacts Silent => new("does not answer", null);
+}
+
+/// <summary>
+/// Tells an operator which voters a strong range lacks for a majority, and what helps. Pure. The range's row and the
+/// reports may be outdated, so no safety rule may depend on it.
+/// </summary>
+internal static class LostMajority
+{
+    /// <summary>Null if a majority may be there.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="isNew">Whether a split is still filling its replicas, which do not vote until then.</param>
+    /// <param name="factsOf">What is known of each node.</param>
+    public static string? Explain(RangeDescriptor range, bool isNew, Func<string, NodeFacts> factsOf)
+    {
+        var lost = range.Replicas.Select(Problem).OfType<string>().ToList();
+        var left = range.Replicas.Length - lost.Count;
+        if (lost.Count == 0 || left * 2 > range.Replicas.Length)
+            return null;
+        var otherwise =
+            range.Id == RangeId.Meta ? "stop the other nodes, and see `graindb recover --help`"
+            : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"
+            : "`graindb recover` lets the range begin empty; or restore a backup under another name";
+        return $"range {range.Id} of keyspace '{range.Keyspace}' has {left} of its {range.Replicas.Length} voters, "
+            + $"and needs {(range.Replicas.Length / 2) + 1}: {string.Join(", ", lost)}. "
+            + $"Start those nodes with the data directories that have these replicas. "
+            + $"If that is impossible, {otherwise}";
+
+        string? Problem(ReplicaDescriptor voter)
+        {
+            var (absence, replicas) = factsOf(voter.Node);
+            if (absence is not null)
+                return $"node {voter.Node} {absence}";
+            if (replicas is null)
+                return null;
+            if (replicas.GetValueOrDefault(range.Id) is not { } report || report.Replica != voter.Id)
+                return $"node {voter.Node} runs without its replica {voter.Id}";
+            return report.State switch
+            {
+                ReplicaState.Broken => $"the replica on node {voter.Node} is broken",
+                ReplicaState.Recovering when !isNew => $"the replica on node {voter.Node} has lost records",
+                _ => null,
+            };
+        }
+    }
+}

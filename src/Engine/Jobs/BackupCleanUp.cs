@@ -1,0 +1,74 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keyspaces;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Jobs;
+
+/// <summary>
+/// Ends a backup or restore whose node is gone or silent, and deletes the keyspaces of restores that failed.
+/// </summary>
+internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime time, ILogger<BackupCleanUp> logger)
+    : IJob
+{
+    /// <summary>
+    /// A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage
+    /// collection for ever.
+    /// </summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
+
+    public RunsOn RunsOn => RunsOn.FirstLiveNode;
+
+    public TimeSpan Interval => TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.
+    /// </summary>
+    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) =>
+        new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }.Where(keyspace =>
+            snapshot.FindActive(keyspace.Name) is null
+            && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name))
+        );
+
+    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    {
+        if (snapshot.RunningJob is { } running && WhyDead(running) is not null)
+            return [Step(stopping => FailAsync(snapshot, running, stopping))];
+        if (snapshot.Abandoned.Count > 0)
+            return [Write(snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)))];
+        return snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any()
+            ? [Write([Put(failed with { AreDefaultsBack = true })])]
+            : [];
+
+        JobStep Write(IEnumerable<MetaChange> rows) => Step(stopping => meta.TryWriteAsync(snapshot, rows, stopping));
+    }
+
+    /// <summary>Only a restore of everything has keyspaces of the system.</summary>
+    private static bool OwesDefaults(BackupJobRow row) =>
+        row is { AreDefaultsBack: false, Job: { Kind: BackupJobKind.Restore, State: BackupJobState.Failed } }
+        && row.Job.Keyspaces.Any(SystemKeyspaces.IsBackedUp);
+
+    private static MetaChange Put(BackupJobRow row) => MetaChange.Put(MetaRows.BackupJobKey(row.Job.Id), row);
+
+    private JobStep Step(Func<CancellationToken, Task> run) =>
+        new("rows", run, why => BackupLog.NotCleanedUp(logger, why));
+
+    private async Task FailAsync(MetaSnapshot snapshot, BackupJobRow row, CancellationToken stopping)
+    {
+        await nodes.RefreshMembershipAsync(stopping); // its node may have started a moment ago
+        if (WhyDead(row) is not { } why)
+            return;
+        var failed = row.Job with { State = BackupJobState.Failed, Error = why, EndedAt = time.GetUtcNow() };
+        if (await meta.TryWriteAsync(snapshot, [Put(row with { Job = failed })], stopping))
+            BackupLog.Failed(logger, null, row.Job.Kind, row.Job.Backup, why);
+    }
+
+    private string? WhyDead(BackupJobRow row) =>
+        !nodes.IsUp(row.Job.Node) || nodes.Health[row.Job.Node].Instance != row.Silo
+            ? $"node {row.Job.Node} stopped before the job was done"
+        : time.GetUtcNow() - row.RenewedAt > MaxSilence
+            ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
+        : null;
+}

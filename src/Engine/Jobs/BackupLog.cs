@@ -1,0 +1,27 @@
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Jobs;
+
+/// <summary>Log messages of backups and restores: event ids 2200–2299.</summary>
+internal static partial class BackupLog
+{
+    [LoggerMessage(2200, LogLevel.Information, "{Kind} '{Backup}' began as job {Job}, for timestamp {Timestamp}")]
+    public static partial void Began(ILogger logger, BackupJobKind kind, string backup, string job, string timestamp);
+
+    [LoggerMessage(2201, LogLevel.Information, "{Kind} '{Backup}' is done, with {Bytes} bytes")]
+    public static partial void Done(ILogger logger, BackupJobKind kind, string backup, long bytes);
+
+    [LoggerMessage(2202, LogLevel.Error, "{Kind} '{Backup}' failed: {Reason}")]
+    public static partial void Failed(
+        ILogger logger,
+        Exception? unexpected,
+        BackupJobKind kind,
+        string backup,
+        string reason
+    );
+
+    [LoggerMessage(2203, LogLevel.Warning, "a failed backup or restore cannot be cleaned up yet: {Reason}")]
+    public static partial void NotCleanedUp(ILogger logger, string reason);
+}

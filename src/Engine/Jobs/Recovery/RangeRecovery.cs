@@ -1,0 +1,252 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Planning;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Regions;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Jobs.Recovery;
+
+/// <summary>
+/// Previews and begins recoveries. It replaces all ranges in one write of the catalog. From there on
+/// <see cref="SuccessorFilling"/>, the moves and <see cref="ReplacedReplicas"/> do the rest, whatever becomes of this
+/// node.
+/// </summary>
+internal sealed class RangeRecovery(
+    INodes nodes,
+    ICatalog view,
+    MetaRequests meta,
+    HybridLogicalClock clock,
+    TimeProvider time,
+    ILogger<RangeRecovery> logger
+) : IRecovery
+{
+    private const string LossWarning =
+        "Acknowledged writes after the last record of a source are lost, and nobody can count them. "
+        + "Writes with an unknown outcome may appear.";
+
+    /// <summary>
+    /// The preview compares the transactions that committed so near to the newest record of all sources.
+    /// </summary>
+    private static readonly TimeSpan TornWindow = TimeSpan.FromSeconds(10);
+
+    public async Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)
+    {
+        var plan = await PlanAsync(await meta.RefreshAsync(cancellationToken), request, cancellationToken);
+        var stranded = await FindStrandedAsync(plan, cancellationToken);
+        var digest = RecoveryPlan.DigestOf(stranded);
+        if (stranded is [])
+            return new(digest, [], MayStillServe: false, [], []);
+
+        var last = Timestamp.Later(LastOf(stranded), Timestamp.Zero.Add(TornWindow));
+        var window = new LossSurvey(
+            [.. stranded.Select(each => each.Range.Id)],
+            [],
+            last.Add(-TornWindow),
+            last.Add(TornWindow)
+        );
+        var read = await SurveyAsync(
+            stranded
+                .Where(each => each.Source is not null)
+                .Select(each =>
+                    (each.Source!.Replica.Node, new RemainsSurvey(each.Source.Holder, [each.Range], window))
+                ),
+            cancellationToken
+        );
+        var contents = read.ToDictionary(each => each.Survey.Parts[0].Id, each => each.Answer.Parts[0]);
+        stranded = stranded.ConvertAll(each => each with { Content = contents.GetValueOrDefault(each.Range.Id) });
+        var losses = await Task.WhenAll(
+            plan.LiveNodes.Select(node =>
+                SuccessionCalls.AnswerAsync(node, nodes.SurveyLossAsync(node, window), cancellationToken)
+            )
+        );
+        return new(
+            digest,
+            stranded,
+            stranded.Exists(plan.MayStillServe),
+            [.. FindTorn(stranded, losses).Take(FailoverSurveys.MaxTorn)],
+            [.. Warn(plan, stranded), .. ForcedFailover.WarnOfCutAnswers(losses)]
+        );
+    }
+
+    public async Task<OperationView> RecoverAsync(
+        RecoveryRequest request,
+        string plan,
+        CancellationToken cancellationToken
+    )
+    {
+        var id = $"recovery-{plan}";
+        while (true)
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } done)
+                return OperationRows.View(snapshot, done, waitingFor: null);
+            var present = await PlanAsync(snapshot, request, cancellationToken);
+            var stranded = await FindStrandedAsync(present, cancellationToken);
+            if (stranded is [] || RecoveryPlan.DigestOf(stranded) != plan)
+                throw Failed(
+                    ErrorCode.PlanOutdated,
+                    stranded is []
+                        ? "no range needs a recovery now"
+                        : "the ranges or their replicas are not those of this plan. Ask for a new preview"
+                );
+
+            var operation = new OperationRow(id, OperationKind.Recovery, Node: null, time.GetUtcNow())
+            {
+                Keyspace = request.Keyspace,
+                Warnings = [.. Warn(present, stranded)],
+            };
+            var switchedAt = SuccessionRows.SwitchTime(snapshot, clock, LastOf(stranded));
+            var (catalog, rows) = present.Switch(operation, stranded, switchedAt, nodes.NewId);
+            if (!await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
+                continue;
+            FailoverLog.Recovered(logger, id, stranded.Count, stranded.Count(each => each.Source is null));
+            await SuccessionCalls.AnnounceAsync(nodes, time);
+            return OperationRows.View(view.Current!, operation, waitingFor: null);
+        }
+    }
+
+    /// <summary>
+    /// A part that an anchor misses is not lost if the source has prepared it: the anchor will decide it.
+    /// </summary>
+    private static IEnumerable<TornTransaction> FindTorn(List<StrandedRange> stranded, KnownLoss[] losses)
+    {
+        var prepared = stranded
+            .SelectMany(each => each.Content?.Prepared ?? [], (each, id) => (id, each.Range.Keyspace))
+            .ToHashSet();
+        var parts = stranded
+            .SelectMany(each => each.Content?.Committed ?? [])
+            .Concat(losses.SelectMany(loss => loss.Parts));
+        return LaterWrites.FindTorn(
+            parts.Where(part => !part.IsLost || !prepared.Contains((part.Transaction, part.Keyspace)))
+        );
+    }
+
+    private static IEnumerable<string> Warn(RecoveryPlan plan, List<StrandedRange> stranded)
+    {
+        yield return LossWarning;
+        yield return "Transactions among the lost writes can be torn. The list names only those that left a trace.";
+        if (stranded.Exists(each => each.Source is null))
+            yield return "Ranges of which nothing remains begin empty.";
+        if (stranded.Exists(plan.MayStillServe))
+            yield return "If the lost replicas still run somewhere, they take writes until they reach the catalog.";
+        if (stranded.Exists(each => SystemKeyspaces.HasSagas(each.Range.Keyspace)))
+            yield return "Sagas that were under way wait for an operator.";
+    }
+
+    private static Timestamp LastOf(List<StrandedRange> stranded) => stranded.Max(each => each.Source?.Last ?? default);
+
+    private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
+
+    /// <summary>Every node that is up must answer, so that no replica is overlooked.</summary>
+    private async Task<RecoveryPlan> PlanAsync(
+        MetaSnapshot snapshot,
+        RecoveryRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        if (request.LostNodes.FirstOrDefault(node => snapshot.FindNode(node) is null) is { } unknown)
+            throw Failed(ErrorCode.NodeNotFound, $"there is no node '{unknown}'");
+        if (request.Keyspace is { } keyspace && snapshot.FindKeyspace(keyspace) is null)
+            throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
+        if (
+            snapshot.Members.FirstOrDefault(node =>
+                node.RecordFormat < NodeRow.FormatOf030 && !request.LostNodes.Contains(node.Name)
+            ) is
+            { } old
+        )
+            throw Failed(ErrorCode.Unavailable, $"node {old.Name} runs a release without recovery; upgrade it first");
+
+        string[] up = [.. snapshot.Members.Select(node => node.Name).Union(request.LostNodes).Where(nodes.IsUp)];
+        var reports = await Task.WhenAll(
+            up.Select(node =>
+                SuccessionCalls.AnswerAsync(
+                    node,
+                    nodes.UnlessSilentAsync(node, nodes.ReportAsync(node)),
+                    cancellationToken
+                )
+            )
+        );
+        return up.Intersect(request.LostNodes).FirstOrDefault() is { } answering
+            ? throw Failed(
+                ErrorCode.WouldLoseReplicas,
+                $"node {answering} answers, so it is not lost. Leave it out: it reports missing replicas by itself"
+            )
+            : new(snapshot, request, up.Zip(reports).ToDictionary());
+    }
+
+    private async Task<List<StrandedRange>> FindStrandedAsync(RecoveryPlan plan, CancellationToken cancellationToken)
+    {
+        IEnumerable<(string, RemainsSurvey)> AskAll(RangeId holder, RangeDescriptor[] parts) =>
+            plan.HoldersOf(holder).Select(node => (node, new RemainsSurvey(holder, parts, Window: null)));
+
+        var own = await SurveyAsync(plan.Doubtful.SelectMany(range => AskAll(range.Id, [])), cancellationToken);
+        var stranded = plan.FindStranded(own.ToLookup(each => each.Survey.Holder, each => each.Answer));
+        if (stranded.Count > SuccessionRows.MaxRanges)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"{stranded.Count} ranges have no majority, and one recovery takes {SuccessionRows.MaxRanges}; "
+                    + "name one keyspace at a time"
+            );
+
+        var ancestors = stranded
+            .Where(each => each.Source is null)
+            .SelectMany(each => plan.FindAncestors(each.Range, stranded), (each, holder) => (holder, each.Range))
+            .GroupBy(pair => pair.holder, pair => pair.Range);
+        var inherited = (
+            await SurveyAsync(ancestors.SelectMany(parts => AskAll(parts.Key, [.. parts])), cancellationToken)
+        )
+            .SelectMany(each =>
+                each.Survey.Parts.Zip(each.Answer.Parts, (part, content) => (part.Id, each.Answer, Content: content))
+            )
+            .Where(each => each.Content.Keys > 0)
+            .OrderByDescending(each => each.Content.UpTo)
+            .DistinctBy(each => each.Id)
+            .ToDictionary(each => each.Id);
+        return stranded.ConvertAll(each =>
+            inherited.TryGetValue(each.Range.Id, out var found)
+                ? each with
+                {
+                    Source = found.Answer,
+                    Content = found.Content,
+                }
+                : each
+        );
+    }
+
+    /// <summary>Each node answers for one replica at a time, because it may read all of it into memory.</summary>
+    private async Task<List<(RemainsSurvey Survey, ReplicaRemains Answer)>> SurveyAsync(
+        IEnumerable<(string Node, RemainsSurvey Survey)> surveys,
+        CancellationToken cancellationToken
+    )
+    {
+        var answers = await Task.WhenAll(surveys.GroupBy(each => each.Node).Select(AskInTurnAsync));
+        return [.. answers.SelectMany(ofNode => ofNode)];
+
+        async Task<List<(RemainsSurvey, ReplicaRemains)>> AskInTurnAsync(IEnumerable<(string, RemainsSurvey)> ofNode)
+        {
+            var found = new List<(RemainsSurvey, ReplicaRemains)>();
+            foreach (var (node, survey) in ofNode)
+            {
+                if (
+                    await SuccessionCalls.AnswerAsync(
+                        node,
+                        nodes.SurveyRemainsAsync(node, survey),
+                        cancellationToken
+                    ) is
+                    { } answer
+                )
+                    found.Add((survey, answer));
+            }
+
+            return found;
+        }
+    }
+}

@@ -1,0 +1,212 @@
+using System.Security.Cryptography;
+using System.Text;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Planning;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Ring;
+
+namespace GrainDb.Engine.Jobs.Recovery;
+
+/// <summary>
+/// Decides from the catalog and the nodes' answers which ranges a recovery replaces, and from what. Pure.
+/// </summary>
+/// <param name="snapshot">The catalog.</param>
+/// <param name="request">What the operator calls lost.</param>
+/// <param name="reports">Those of all members that are up.</param>
+internal sealed class RecoveryPlan(
+    MetaSnapshot snapshot,
+    RecoveryRequest request,
+    IReadOnlyDictionary<string, NodeReport> reports
+)
+{
+    private readonly ILookup<RangeId, (string Node, ReplicaReport Report)> _replicas = reports
+        .SelectMany(node => node.Value.Replicas, (node, report) => (Node: node.Key, Report: report))
+        .ToLookup(each => each.Report.Range);
+
+    public IEnumerable<string> LiveNodes => reports.Keys;
+
+    /// <summary>
+    /// The ranges that have lost a voter, or may have one that their row lacks. Only their logs can tell more.
+    /// </summary>
+    public IEnumerable<RangeDescriptor> Doubtful =>
+        snapshot
+            .Ranges.Where(range =>
+                range.Id != RangeId.Meta
+                && (request.Keyspace ?? range.Keyspace) == range.Keyspace
+                && snapshot.FindKeyspace(range.Keyspace) is { MayBeLed: true, Keyspace.Family: KeyspaceFamily.Strong }
+                && !IsBeingFilled(range)
+                && (snapshot.FindMove(range.Id) is not null || !range.Replicas.All(voter => Has(range.Id, voter)))
+            )
+            .OrderBy(range => range.Id.Value);
+
+    public static string DigestOf(IEnumerable<string> facts) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', facts)))[..8]);
+
+    public static string DigestOf(IEnumerable<StrandedRange> ranges) =>
+        DigestOf(
+            ranges.Select(each =>
+                $"{each.Range.Id} {each.Range.Generation} {string.Join(',', each.Lost)} "
+                + $"{each.Source?.Replica} {each.Source?.Epoch} {each.Source?.Lsn}"
+            )
+        );
+
+    /// <summary>The live nodes that have a replica of a range.</summary>
+    public IEnumerable<string> HoldersOf(RangeId range) => _replicas[range].Select(each => each.Node);
+
+    /// <summary>Those of <see cref="Doubtful"/> that cannot elect a leader, each with its newest replica.</summary>
+    /// <exception cref="GrainDbException">A node that is down may have a newer one.</exception>
+    public List<StrandedRange> FindStranded(ILookup<RangeId, ReplicaRemains> remains)
+    {
+        var stranded = new Dictionary<RangeId, StrandedRange>();
+        foreach (var range in Doubtful)
+        {
+            var source = Newest(remains[range.Id]);
+            var voters = source?.Configuration is { Voters: [_, ..] } logged ? logged : new(range.Replicas, []);
+
+            // The lower part of a split has the lower id, and fills the upper part unless it is stranded.
+            var willBeFilled = snapshot.FindSplitInto(range.Id) is { } split && !stranded.ContainsKey(split.Range);
+            bool Remains(ReplicaDescriptor voter) =>
+                MayReturn(voter.Node)
+                || remains[range.Id].Any(each => each.Replica == voter && (each.CanVote || willBeFilled));
+            bool IsMajority(ReplicaDescriptor[] set) => set is [] || set.Count(Remains) * 2 > set.Length;
+
+            // Only a voter that the row names can campaign.
+            if (
+                IsMajority(voters.Voters)
+                && IsMajority(voters.Outgoing)
+                && voters.Members.Intersect(range.Replicas).Any(Remains)
+            )
+                continue;
+            if (voters.Members.Union(range.AllReplicas).FirstOrDefault(each => MayReturn(each.Node)) is { } down)
+                throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"node {down.Node} is down, and may have the newest replica of range {range.Id}; "
+                            + "start it, or name it as lost"
+                    )
+                );
+            stranded[range.Id] = new(range, [.. voters.Members.Where(voter => !Remains(voter))], source);
+        }
+
+        return [.. stranded.Values.OrderBy(each => each.Range.Id.Value)];
+    }
+
+    /// <summary>
+    /// The ranges whose replicas may have the keys of one without a source: those that it was split off, and those that
+    /// it succeeds. None of them will serve again.
+    /// </summary>
+    public IEnumerable<RangeId> FindAncestors(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
+        stranded
+            .Select(each => each.Range)
+            .Where(other =>
+                other.Keyspace == range.Keyspace
+                && other.Id.Value < range.Id.Value
+                && other.Start.AsSpan().SequenceCompareTo(range.Start) < 0
+            )
+            .Select(other => other.Id)
+            .Union(
+                snapshot
+                    .Successions.Where(row => snapshot.FindSuccessor(row.Successor)?.Id == range.Id)
+                    .Select(row => row.Holder)
+            );
+
+    /// <summary>Whether the voters on lost nodes are a majority.</summary>
+    public bool MayStillServe(StrandedRange range) =>
+        range.Range.Replicas.Count(voter => !HoldersOf(range.Range.Id).Contains(voter.Node)) * 2
+        > range.Range.Replicas.Length;
+
+    /// <summary>The one write of the catalog that replaces the ranges.</summary>
+    public (CatalogRow Catalog, List<MetaChange> Rows) Switch(
+        OperationRow operation,
+        List<StrandedRange> stranded,
+        Timestamp switchedAt,
+        Func<Guid> newId
+    )
+    {
+        var next = snapshot.Catalog.NextRangeId;
+        var successions = stranded.ConvertAll(each => Succeed(each, operation.Id, new(next++), newId()));
+        var region = snapshot.RegionOf(successions[0].Source.Node)!;
+        var upTo = successions.Min(row => row.KeptUpTo)!.Value;
+        var failover = new FailoverRow(operation.Id, region, region, upTo, switchedAt, [], []);
+        var rows = SuccessionRows.Begin(snapshot, operation, failover, stranded.ConvertAll(each => each.Range), same =>
+            same
+        );
+        rows.AddRange(successions.SelectMany(row => SuccessionRows.Replace(row, earlier: null, TargetOf(row))));
+        rows.Add(BalancerRow.WithLost(snapshot, [.. snapshot.Lost.Union(request.LostNodes)]));
+        return (snapshot.Catalog with { NextRangeId = next }, rows);
+    }
+
+    /// <summary>
+    /// The highest epoch, then the longest log. A voter without records belongs to a range that it never saw led.
+    /// </summary>
+    private static ReplicaRemains? Newest(IEnumerable<ReplicaRemains> remains) =>
+        remains
+            .Where(each => each.Lsn > Lsn.Zero || (each.CanVote && each.Configuration.Contains(each.Replica.Id)))
+            .OrderBy(each => each.Replica.Node, StringComparer.Ordinal)
+            .MaxBy(each => ControlFaults.AnySource ? default : (each.Epoch.Value, each.Lsn.Value));
+
+    private SuccessionRow Succeed(StrandedRange stranded, string operation, RangeId successor, Guid first)
+    {
+        var (range, _, source) = stranded;
+        var node = source?.Replica.Node
+            ?? LiveIn(snapshot.RuleOf(range)?.Home, range)
+                .Concat(snapshot.Regions.SelectMany(region => LiveIn(region, range)))
+                .Concat(LiveNodes)
+                .First();
+        var origin = source?.Replica ?? new(node, Guid.Parse(reports[node].Incarnation));
+        return new(range, operation, successor, origin, source?.Lsn ?? Lsn.Zero, first)
+        {
+            SplitOff = source?.Holder == range.Id ? null : source?.Holder,
+            KeptUpTo = Timestamp.Later(stranded.Content?.UpTo ?? source?.Last ?? default, KeyspaceOf(range).CreatedAt),
+            IsEmpty = source is null,
+        };
+    }
+
+    /// <summary>Copies nearby come first. The balancer applies the keyspace's rules afterwards.</summary>
+    private string[] TargetOf(SuccessionRow row) =>
+        [
+            .. LiveIn(snapshot.RegionOf(row.Source.Node), row.Range)
+                .OrderByDescending(node => node == row.Source.Node)
+                .Take(KeyspaceOf(row.Range).ReplicationFactor)
+                .DefaultIfEmpty(row.Source.Node),
+        ];
+
+    private IEnumerable<string> LiveIn(string? region, RangeDescriptor range) =>
+        snapshot.Rings.GetValueOrDefault(region ?? "") is { } ring
+            ? SuccessionRows.InRingOrder(ring, KeyspaceOf(range), range).Where(reports.ContainsKey)
+            : [];
+
+    private KeyspaceDescriptor KeyspaceOf(RangeDescriptor range) => snapshot.FindKeyspace(range.Keyspace)!.Keyspace;
+
+    private bool MayReturn(string node) =>
+        !reports.ContainsKey(node)
+        && !request.LostNodes.Contains(node)
+        && snapshot.FindNode(node) is { State: not NodeState.Removed };
+
+    private bool Has(RangeId range, ReplicaDescriptor replica) =>
+        _replicas[range]
+            .Any(each =>
+                each.Report.Replica == replica.Id
+                && each.Report.State is not (ReplicaState.Broken or ReplicaState.Recovering)
+            );
+
+    /// <summary>
+    /// Whether the range is a successor with only its first voter, whose node still has what fills that.
+    /// </summary>
+    private bool IsBeingFilled(RangeDescriptor range) =>
+        range.Replicas is [var only]
+        && _replicas[range.Id].All(each => each.Node == only.Node && each.Report is { State: ReplicaState.Recovering })
+        && snapshot.Successions.FirstOrDefault(row => row.First == only.Id) is { } row
+        && (
+            row.IsEmpty
+                ? reports.GetValueOrDefault(only.Node)?.Incarnation == row.Source.Id.ToString()
+                : Has(row.Holder, row.Source)
+        );
+}

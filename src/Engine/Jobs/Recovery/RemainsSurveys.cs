@@ -1,0 +1,63 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Failover;
+using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.State;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Regions;
+
+namespace GrainDb.Engine.Jobs.Recovery;
+
+/// <summary>Tells the node that prepares a recovery what one of this node's replicas has. Changes nothing.</summary>
+internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog meta)
+{
+    /// <summary>Null if the replica is gone or damaged. Blocks.</summary>
+    public async Task<ReplicaRemains?> AnswerAsync(RemainsSurvey survey)
+    {
+        if (store.Find(survey.Holder) is not { } entry)
+            return null;
+        if ((await store.OpenAsync(survey.Holder, entry.Id)).Acceptor is not { Replica: var replica } acceptor)
+            return store.Find(survey.Holder) is not { IsBroken: false }
+                ? null
+                : throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"node {nodes.Self} cannot open its replica of range {survey.Holder} now; its log says why"
+                    )
+                );
+        var (log, whole) = (replica.Log, survey.Parts is [] ? null : replica.ReadWholeLog());
+        return new(
+            survey.Holder,
+            new(nodes.Self, entry.Id),
+            log.LastEpoch,
+            log.LastLsn,
+            log.LastTimestamp,
+            acceptor.Configuration,
+            CanVote: !acceptor.IsRecovering,
+            [.. survey.Parts.Select(part => Read(replica, whole!, part, survey.Window))]
+        );
+    }
+
+    private RangeRemains Read(RangeReplica replica, RangeReplica whole, RangeDescriptor part, LossSurvey? window)
+    {
+        // The log may still have keys that the replica has removed after a split.
+        Timestamp? held;
+        lock (replica.Gate)
+            held = replica.FindHeldUntil(part.Start) is null ? null : whole.FindHeldUntil(part.Start);
+        if (held is not { } until)
+            return new(0, Timestamp.Zero, [], []);
+        var committed = window is null
+            ? []
+            : LaterWrites.FindKeptParts(whole, part, window, other => (meta.Find(other) ?? part).Keyspace);
+        var decided = whole.Transactions.Decisions.Capture().Where(decision => decision.Commit > window?.After);
+        return new(
+            VersionPages.ReadNewest(whole, part).LongCount(),
+            until == Timestamp.Max ? whole.Log.LastTimestamp : until,
+            [.. committed.Distinct().Take(FailoverSurveys.MaxParts)],
+            [.. whole.Transactions.Prepared.ByAge.Select(each => each.Id), .. decided.Select(each => each.Id)]
+        );
+    }
+}

@@ -1,0 +1,38 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+
+namespace GrainDb.Engine.Jobs.Successions;
+
+/// <summary>The calls that a forced failover and a recovery have in common.</summary>
+internal static class SuccessionCalls
+{
+    /// <summary>How long the answer waits for the nodes to see the switch.</summary>
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(2);
+
+    /// <exception cref="GrainDbException">The node has refused, or has not answered. Nothing is applied.</exception>
+    public static async Task<T> AnswerAsync<T>(string node, Task<T> survey, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await survey.WaitAsync(cancellationToken);
+        }
+        catch (Exception exception) when (exception is not GrainDbException)
+        {
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Unavailable,
+                    $"node {node} did not tell what its replicas have; try again ({exception.AsDetail()})"
+                )
+            );
+        }
+    }
+
+    /// <summary>Has the nodes read the catalog. One that misses this does so within a second.</summary>
+    public static async Task AnnounceAsync(INodes nodes, TimeProvider time)
+    {
+        var refreshed = Task.WhenAll(nodes.Health.Up.Select(nodes.RefreshViewAsync));
+        refreshed.Abandon();
+        await refreshed.WaitAsync(RefreshTimeout, time).Quietly();
+    }
+}

@@ -1,0 +1,85 @@
+using GrainDb.Engine.Control;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Grains.Replicas;
+
+/// <summary>Carries the calls of the control plane out on Orleans.</summary>
+internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonitor health, IGrainFactory grains) : INodes
+{
+    /// <summary>The cause of an election travels in Orleans' request context, which earlier releases ignore.</summary>
+    public const string ReasonKey = "graindb.election";
+
+    public string Self => own.Name;
+
+    public string Region => own.Region;
+
+    public HealthView Health => health.View;
+
+    public bool HasLinkedRegions => live.HasRemoteNodes;
+
+    /// <summary>Removes the caller's reason from the context. The new leader's messages would all carry it.</summary>
+    public static ElectionReason TakeReason()
+    {
+        var name = RequestContext.Get(ReasonKey) as string;
+        RequestContext.Remove(ReasonKey);
+        return Enum.TryParse<ElectionReason>(name, out var reason) ? reason : ElectionReason.Remote;
+    }
+
+    public bool IsUp(string node) => live.IsUp(node);
+
+    public string? FindCutOff(RangeDescriptor range) => live.FindCutOff(range);
+
+    public Task RefreshMembershipAsync(CancellationToken cancellationToken) => live.RefreshAsync(cancellationToken);
+
+    public Guid NewId() => Guid.NewGuid();
+
+    public Task<T> RunAsync<T>(Func<T> work) => Task.Run(work);
+
+    public Task<bool> EndsBeforeSilenceAsync(string node, Task call) => health.EndsBeforeSilenceAsync(node, call);
+
+    /// <remarks>It is async, so that the reason does not remain in the caller's context.</remarks>
+    public async Task<bool> AskToCampaignAsync(string node, RangeId range, ElectionReason reason)
+    {
+        RequestContext.Set(ReasonKey, reason.ToString());
+        return await grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, node).ToString()).StandAsync();
+    }
+
+    public Task<NodeReport> ReportAsync(string node) => On(node).ReportAsync();
+
+    public Task<ReplicaSize[]> MeasureAsync(string node) => On(node).MeasureAsync();
+
+    public Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation) =>
+        On(node).CreateReplicasAsync(creation);
+
+    public Task<Failure?> RemoveReplicaAsync(string node, RangeId range, Guid replica, Epoch epoch) =>
+        On(node).RemoveReplicaAsync(range, replica, epoch);
+
+    public Task RetireReplicasAsync(string node, RangeId[] ranges) => On(node).RetireReplicasAsync(ranges);
+
+    public Task FreezeReplicasAsync(string node, RangeId[] ranges) => On(node).FreezeReplicasAsync(ranges);
+
+    public Task<Failure?> ReserveRoomAsync(string node, RoomRequest request) => On(node).ReserveRoomAsync(request);
+
+    public Task<RefusedCopy[]> GetRefusedCopiesAsync(string node) => On(node).GetRefusedCopiesAsync();
+
+    public Task<MetaKnowledge> GetMetaKnowledgeAsync(string node) => On(node).GetMetaKnowledgeAsync();
+
+    public Task RefreshViewAsync(string node) => On(node).RefreshViewAsync();
+
+    public Task<ReaderSnapshots[]> SurveyReadersAsync(string node, ReaderSurvey survey) =>
+        On(node).SurveyReadersAsync(survey);
+
+    public Task<KnownLoss> SurveyLossAsync(string node, LossSurvey survey) => On(node).SurveyLossAsync(survey);
+
+    public Task<ReplicaRemains?> SurveyRemainsAsync(string node, RemainsSurvey survey) =>
+        On(node).SurveyRemainsAsync(survey);
+
+    private INodeGrain On(string node) => grains.GetGrain<INodeGrain>(node);
+}

@@ -1,0 +1,59 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Grains.Failover;
+using GrainDb.Silo.Configuration;
+using GrainDb.Silo.Exit;
+using GrainDb.Silo.Membership;
+
+namespace GrainDb.Silo.CommandLine;
+
+/// <summary><c>graindb recover --data</c>: recovers the catalog on a stopped node.</summary>
+internal static class RecoverTool
+{
+    /// <exception cref="StartRefusedException">The command cannot be carried out.</exception>
+    public static void Run(Invocation.RecoverCatalog command, TextWriter output, TimeProvider time)
+    {
+        var (configuration, given) = (ConfigurationSources.Load(command.Where), command.Where.Settings);
+        var data = ServerOptionsReader.Read(configuration, given, Settings.Data);
+        var node = ServerOptionsReader.Read(configuration, given, Settings.Node);
+        var directory = Path.Combine(data, node);
+        if (!Founding.HasData(directory))
+            throw new StartRefusedException($"recover: {directory} is not the directory of a node");
+        var catalog = new StoppedCatalog(new NativeFileSystem(), directory, node, command.Lost, time);
+        var (plan, lines) = Preview(catalog, node);
+        if (command.Plan is null)
+        {
+            foreach (var line in lines)
+                output.WriteLine(line);
+            output.WriteLine($"Nothing was changed. To recover, stop all nodes, and add --confirm {plan}");
+            return;
+        }
+
+        if (command.Plan != plan)
+            throw new StartRefusedException(
+                "recover: the catalog or --lost is not that of this plan; leave --confirm out for a new preview"
+            );
+
+        // The catalog comes last, because it ends the plan.
+        var region = given.ContainsKey(Settings.Region.Key)
+            ? ServerOptionsReader.Read(configuration, given, Settings.Region)
+            : null;
+        if (Founding.TryBeginAnew(data, node, output, time, region))
+            output.WriteLine("On each other node that remains, first delete DATA/NODE/cluster.");
+        catalog.Recover(plan);
+        output.WriteLine($"The catalog is recovered. Start node {node}, then the others, and run: graindb recover");
+    }
+
+    private static (string Plan, IReadOnlyList<string> Lines) Preview(StoppedCatalog catalog, string node)
+    {
+        try
+        {
+            return catalog.Preview();
+        }
+        catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
+        {
+            throw new StartRefusedException(
+                $"recover: the catalog of node {node} is unusable; try another node: {exception.Message}"
+            );
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using System.Text;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Simulation.Control;
+
+/// <summary>A client that writes each key once, and remembers what was acknowledged.</summary>
+internal sealed class ControlKeys(ControlCluster cluster)
+{
+    public const string Keyspace = "data";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    private int _count;
+
+    public Dictionary<string, Timestamp> Acknowledged { get; } = [];
+
+    public List<Failure> Failures { get; } = [];
+
+    public IReadOnlyList<RangeDescriptor> Ranges => cluster.Catalog.FindKeyspace(Keyspace)!.Ranges;
+
+    public byte[] NewKey(char? first = null) =>
+        Encoding.UTF8.GetBytes($"{first ?? (char)('a' + cluster.Random.Next(26))}{++_count}");
+
+    public void Acknowledge(byte[] key, Timestamp version) => Acknowledged[Encoding.UTF8.GetString(key)] = version;
+
+    /// <summary>Begins writes with short pauses, and does not wait for them.</summary>
+    public void Write(int count, string? through = null)
+    {
+        for (; count > 0; count--)
+        {
+            var key = NewKey();
+            cluster.Begin(through is null ? cluster.Any(cluster.Running) : cluster[through], async node =>
+            {
+                var result = await node.Requests.PutAsync(Keyspace, key, Timeout);
+                if (result.Failure is { } failure)
+                    Failures.Add(failure);
+                else
+                    Acknowledge(key, result.Version);
+            });
+            cluster.WaitUpTo(0.1);
+        }
+    }
+
+    /// <summary>Reads all acknowledged keys, and returns those that are gone.</summary>
+    public List<string> FindMissing()
+    {
+        var missing = new List<string>();
+        cluster.Insist("reading all keys", async node =>
+        {
+            missing.Clear();
+            foreach (var key in Acknowledged.Keys.ToList())
+            {
+                var read = await node.Requests.GetAsync(Keyspace, Encoding.UTF8.GetBytes(key), Timeout);
+                if (!read.Found)
+                    missing.Add(read.Failure is { } failure ? throw new GrainDbException(failure) : key);
+            }
+        });
+        return missing;
+    }
+}

@@ -1,0 +1,86 @@
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Simulation.Control;
+
+/// <summary>A home is cut off amid writes and transactions, is failed over by force, and returns.</summary>
+internal sealed class FailoverScenario(ControlCluster cluster)
+{
+    public static readonly string[] Regions = ["eu", "us", "us", "ap", "ap"];
+
+    private const string Home = "node1";
+
+    private readonly ControlKeys _keys = new(cluster);
+
+    public void Run()
+    {
+        cluster.Create(
+            new()
+            {
+                Name = ControlKeys.Keyspace,
+                ReplicationFactor = 1,
+                SplitKeys = ["m"u8.ToArray()],
+                Regions = new() { Home = "eu", Readers = ["us"] },
+            }
+        );
+        Work(8);
+        cluster.Lose(Home, node => cluster.Cut(node));
+        Work(3);
+        cluster.Wait(ControlCluster.DeclaredDeadAfter);
+        cluster.Kill(Home);
+        var (request, upTo) = (new FailoverRequest("eu", "us", Keyspace: null), Timestamp.Zero);
+        cluster.Insist("a preview", async node =>
+            upTo = (await node.Failover.PreviewAsync(request, CancellationToken.None)).AcceptLossAfter
+        );
+        JobCrashes.During(cluster, () =>
+            cluster.Insist("a failover", node => node.Failover.SwitchAsync(request, upTo, CancellationToken.None))
+        );
+        var later = _keys.Acknowledged.Where(write => write.Value > upTo).Select(write => write.Key).ToHashSet();
+        cluster.Expect(later.Count > 0 && later.Count < _keys.Acknowledged.Count, "the cut has all writes on one side");
+        cluster.Expect(
+            later.SetEquals(_keys.FindMissing()),
+            "a failover keeps other commits than those up to its timestamp"
+        );
+        cluster.HealNetwork();
+        cluster.Restart(Home);
+        cluster.AwaitJobs();
+        cluster.Expect(later.SetEquals(cluster.Checks.Listed), "the old home lists other writes than the lost ones");
+    }
+
+    private void Work(int rounds)
+    {
+        for (; rounds > 0; rounds--)
+        {
+            _keys.Write(3, through: Home);
+            cluster.Begin(cluster[Home], TransactAsync);
+        }
+    }
+
+    /// <summary>One key in each range. The second keeps its intent for a while after the commit.</summary>
+    private async Task TransactAsync(ControlNode node)
+    {
+        var (anchor, other) = (
+            node.Replicas.FindLeader(_keys.Ranges[0].Id)!,
+            node.Replicas.FindLeader(_keys.Ranges[1].Id)!
+        );
+        var (id, low, high) = (new TransactionId(node.Timestamps.Now(), 1), _keys.NewKey('a'), _keys.NewKey('z'));
+        var prepared = await other.PrepareAsync(new(WorkOn(high), [anchor.Range, other.Range]));
+        var commit = await anchor.CommitAsync(new(WorkOn(low), [other.Range], prepared.PrepareTimestamp));
+        cluster.Expect((prepared.Failure ?? commit.Failure) is null, "a transaction of the home fails");
+        _keys.Acknowledge(low, commit.CommitTimestamp);
+        _keys.Acknowledge(high, commit.CommitTimestamp);
+        await Task.Delay(TimeSpan.FromSeconds(0.5 * cluster.Random.NextDouble()), node.Time);
+        await other.ResolveAsync([new(id, commit.CommitTimestamp)]);
+
+        TransactionWork WorkOn(byte[] key) =>
+            new()
+            {
+                Transaction = id,
+                ReadTimestamp = id.Began,
+                Deadline = id.Began.Add(TimeSpan.FromSeconds(10)),
+                Generation = 1,
+                Writes = [ControlRequests.Put(key)],
+            };
+    }
+}

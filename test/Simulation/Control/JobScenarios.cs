@@ -1,0 +1,118 @@
+using GrainDb.Engine.Planning;
+using GrainDb.Interfaces.Recovery;
+
+namespace GrainDb.Simulation.Control;
+
+/// <summary>Jobs whose nodes die. Each must end without further requests, and keep all acknowledged writes.</summary>
+internal sealed class JobScenarios(ControlCluster cluster)
+{
+    private readonly ControlKeys _keys = new(cluster);
+    private readonly int _factor = cluster.Random.Next(2, 5);
+    private int _keyspaces;
+
+    public Action[] Prepare()
+    {
+        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = _factor });
+        _keys.Write(5);
+        return [Move, Split, WriteDuringSplit, CreateAndDelete, Recover];
+    }
+
+    private void Move()
+    {
+        var range = cluster.Any(_keys.Ranges).Id;
+        string[] target = [.. cluster.Names.OrderBy(_ => cluster.Random.Next()).Take(_factor)];
+        JobCrashes.During(cluster, () =>
+        {
+            cluster.Change(view =>
+                OperationRows.RowsOf(view, new(view.FindRange(range)!, target, default), operation: "")
+            );
+            _keys.Write(cluster.Any([0, 20]));
+        });
+        End();
+        cluster.Expect(
+            cluster.Catalog.FindRange(range)!.Nodes.ToHashSet().SetEquals(target),
+            "a move misses its target"
+        );
+    }
+
+    private void Split()
+    {
+        JobCrashes.During(cluster, BeginSplit);
+        End();
+    }
+
+    private void WriteDuringSplit()
+    {
+        _keys.Failures.Clear();
+        BeginSplit();
+        _keys.Write(15);
+        End();
+        cluster.Expect(
+            _keys.Failures is [],
+            $"a request fails without a fault: {_keys.Failures.FirstOrDefault()?.Detail}"
+        );
+    }
+
+    /// <summary>Two nodes change the catalog at once. Nobody repeats a request whose node has died.</summary>
+    private void CreateAndDelete()
+    {
+        string[] names = [$"other{++_keyspaces}", $"other{++_keyspaces}"];
+        ForEach((node, name) => node.Keyspaces.CreateAsync(new() { Name = name }, null, CancellationToken.None));
+        ForEach((node, name) => node.Keyspaces.DeleteAsync(name, null, CancellationToken.None));
+
+        void ForEach(Func<ControlNode, string, Task> request)
+        {
+            JobCrashes.During(cluster, () =>
+                Array.ForEach(names, name => cluster.Begin(cluster.Any(cluster.Running), node => request(node, name)))
+            );
+            End();
+        }
+    }
+
+    /// <summary>
+    /// A range loses its majority while one voter lags, perhaps in a split. Of two or four voters half remain, and one
+    /// of these has each acknowledged write. The lost nodes return later, and list the rest.
+    /// </summary>
+    private void Recover()
+    {
+        var voters = cluster.Any(_keys.Ranges).Nodes.OrderBy(_ => cluster.Random.Next()).ToArray();
+        var request = new RecoveryRequest(voters[..((_factor + 1) / 2)], Keyspace: null);
+        if (cluster.Random.Next(2) == 0)
+            BeginSplit();
+        cluster.WaitUpTo(cluster.Any([0.03, 0.3]));
+        cluster.Cut(voters[^1]);
+        _keys.Write(cluster.Any([0, 10, 40]));
+        foreach (var node in request.LostNodes)
+            cluster.Lose(node, cluster.Kill);
+        cluster.HealNetwork();
+        cluster.Wait(ControlCluster.DeclaredDeadAfter);
+        JobCrashes.During(cluster, () => cluster.Insist("a recovery", async node =>
+            {
+                if (await node.Recovery.PreviewAsync(request, CancellationToken.None) is { Ranges: [_, ..] } preview)
+                    await node.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+            }));
+        var missing = _keys.FindMissing();
+        cluster.Expect(_factor == 3 || missing is [], "a recovery loses a write that a remaining voter has");
+        foreach (var node in request.LostNodes)
+            cluster.Restart(node);
+        _keys.Write(10, through: request.LostNodes[0]);
+        missing.ForEach(key => _keys.Acknowledged.Remove(key));
+        End();
+        cluster.Expect(cluster.Checks.Listed.IsSupersetOf(missing), "the lost nodes do not list a lost write");
+    }
+
+    private void BeginSplit()
+    {
+        var key = _keys.NewKey();
+        var range = _keys.Ranges.First(range => range.Contains(key)).Id;
+        cluster.Insist("a read", node => node.Requests.GetAsync(ControlKeys.Keyspace, key, ControlCluster.EndsWithin));
+        if (cluster.Leading(range) is { } name && cluster[name].Replicas.FindLeader(range) is { } leader)
+            cluster.Begin(cluster[name], node => node.Splits.SplitAsync(leader, key, CancellationToken.None));
+    }
+
+    private void End()
+    {
+        cluster.AwaitJobs();
+        cluster.Expect(_keys.FindMissing() is [], "an acknowledged write is gone");
+    }
+}
