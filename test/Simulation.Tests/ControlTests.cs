@@ -1,10 +1,11 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Failover;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>Who leads under faults, and proof that each property notices its error.</summary>
+/// <summary>Leaders and jobs under faults, and proof that each property notices its error.</summary>
 public sealed class ControlTests
 {
     [Fact]
@@ -27,9 +28,17 @@ public sealed class ControlTests
     [InlineData(nameof(ControlFaults.StaleCatalog), 2, "than one handover")]
     [InlineData(nameof(ControlFaults.NoBackoff), 1, "twice in one back-off")]
     [InlineData(nameof(ControlFaults.NoTransferGrace), 2, "against its transferee")]
+    [InlineData(nameof(ControlFaults.RefuseAtOnce), 3, "fails without a fault")]
+    [InlineData(nameof(ControlFaults.DeleteBeforeCommit), 3, "deletes a voter")]
+    [InlineData(nameof(ControlFaults.SplitInMemory), 3, "of healing: a split")]
+    [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 3, "of healing: a split")]
+    [InlineData(nameof(ControlFaults.UnconditionalCatalog), 3, "is used twice")]
+    [InlineData(nameof(ControlFaults.AnySource), 3, "that a remaining voter has")]
+    [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
-        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        var list = error == nameof(FailoverFaults.CutAboveIntent) ? typeof(FailoverFaults) : typeof(ControlFaults);
+        using var made = DeliberateErrors.Make(list, error);
         SeedSearch.Notices(error, seed, each =>
             ControlRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true
         );

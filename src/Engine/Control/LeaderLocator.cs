@@ -39,6 +39,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
         if (!_searches.TryGetValue(range.Id, out var search))
             _searches[range.Id] = search = new Search(need.Reason, now) { Range = range };
         (search.Range, search.NeededAt, search.Silent) = (range, now, need.Silent ?? search.Silent);
+        search.HasRequest |= need.Reason == ElectionReason.Request;
     }
 
     /// <summary>The next step of a search that runs.</summary>
@@ -46,7 +47,13 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     {
         var search = _searches[range];
         var (reported, isElecting) = ReadReports(search, health, now);
-        var followed = hint.Serving is { } serving && serving != self && health[serving].IsUp ? serving : null;
+
+        // The replica may not have heard yet that its leader has ended. A request finds that out, and a demand does
+        // not.
+        var followed =
+            search.HasRequest && hint.Serving is { } serving && serving != self && health[serving].IsUp
+                ? serving
+                : null;
         var leader = leadsHere ? self : search.Winner ?? followed ?? reported;
         if (leader is not null || now - search.NeededAt > options.SearchTime)
         {
@@ -162,6 +169,8 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
         public required RangeDescriptor Range { get; set; }
 
         public TimeSpan NeededAt { get; set; }
+
+        public bool HasRequest { get; set; }
 
         public string? Silent { get; set; }
 

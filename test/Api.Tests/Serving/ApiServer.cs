@@ -12,6 +12,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -119,6 +120,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());
         builder.Services.AddSingleton<IFailover>(new FakeFailover());
+        builder.Services.AddSingleton<IRecovery>(new FakeRecovery());
         builder.Services.AddGrainDbApi(options ?? new ApiOptions());
         add?.Invoke(builder);
         var app = builder.Build();

@@ -33,10 +33,12 @@ internal sealed class Members : IAsyncDisposable
 
     public string this[string name] => _directory[name];
 
-    public static async Task UntilAsync(Func<bool> condition)
+    public static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
+
+    public static async Task UntilAsync(Func<Task<bool>> condition)
     {
         var waited = Stopwatch.StartNew();
-        while (!condition())
+        while (!await condition())
         {
             Assert.True(waited.Elapsed < Hanging.Limit);
             await Task.Delay(20, Token); // between two looks; the group raises no event

@@ -197,29 +197,4 @@ public sealed class OwnMembershipTests : IDisposable
         Assert.True(exitCode == await process.ExitAsync(Token), process.Errors);
         return process.Output + process.Errors;
     }
-
-    private sealed class Ports
-    {
-        public string Url { get; } = $"http://127.0.0.1:{TestPorts.Take()}";
-
-        public int Silo { get; } = TestPorts.Take();
-
-        public int Gateway { get; } = TestPorts.Take();
-
-        public int Cluster { get; } = TestPorts.Take();
-
-        public string[] Of(string node) =>
-            [
-                "--node",
-                node,
-                "--http",
-                Url,
-                "--silo-port",
-                $"{Silo}",
-                "--gateway-port",
-                $"{Gateway}",
-                "--cluster-port",
-                $"{Cluster}",
-            ];
-    }
 }

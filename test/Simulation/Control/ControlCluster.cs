@@ -106,7 +106,8 @@ internal sealed class ControlCluster
 
     public void Restart(string name)
     {
-        Kill(name);
+        if (this[name].Process.IsAlive)
+            Kill(name);
         Start(this[name].Machine);
     }
 
