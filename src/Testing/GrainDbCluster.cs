@@ -35,7 +35,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>A cluster that was given little patience still needs time to end.</summary>
+    /// <summary>A cluster that was given a short timeout still needs time to end.</summary>
     private static readonly TimeSpan LeastTimeToEnd = TimeSpan.FromMinutes(2);
 
     private readonly ClusterPlan _plan;
@@ -138,7 +138,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
             throw new InvalidOperationException($"{node} does not run");
         Kill(node);
         await EndHttpAsync(node);
-        await BuryAsync();
+        await DeclareKilledDeadAsync();
         await WaitForLinksAsync();
     }
 
@@ -260,7 +260,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         }
 
         // Without this those that stop would try to hand something over to the dead.
-        await WaitForEndAsync(BuryAsync(), "the burial of killed nodes");
+        await WaitForEndAsync(DeclareKilledDeadAsync(), "declaring killed nodes dead");
         await WaitForEndAsync(Task.WhenAll(_nodes.Select(StopAsync)), "the stop of the nodes");
         await WaitForEndAsync(Task.WhenAll(_killed.Select(killed => killed.Ending)), "the code of killed nodes");
         foreach (var region in _silos.Values)
@@ -278,7 +278,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
     {
         using var limit = new CancellationTokenSource(_plan.Patience);
         if (!_killed.IsEmpty)
-            await BuryAsync(); // a silo joins only when it reaches all that are said to run
+            await DeclareKilledDeadAsync(); // a silo joins only when it reaches all that are said to run
         try
         {
             node.Silo = await _silos[node.Region]
@@ -458,18 +458,18 @@ public sealed class GrainDbCluster : IAsyncDisposable
     /// <summary>
     /// Declares dead whom we killed. Where nodes share a host, the operating system tells who is dead. Here this does.
     /// </summary>
-    private async Task BuryAsync()
+    private async Task DeclareKilledDeadAsync()
     {
         foreach (var (region, silo, _) in _killed)
         {
-            var isBuried = false;
-            while (!isBuried) // a write fails when somebody else has just changed the table
+            var isDeclaredDead = false;
+            while (!isDeclaredDead) // a write fails when somebody else has just changed the table
             {
                 var known = await _tables[region].ReadAllAsync(CancellationToken.None);
                 if (known.TryGet(silo) is not var (row, version) || row.Status == SiloStatus.Dead)
                     break;
                 row.Status = SiloStatus.Dead;
-                isBuried = await _tables[region]
+                isDeclaredDead = await _tables[region]
                     .UpdateRowAsync(row, version, known.Version.Next(), CancellationToken.None);
             }
         }

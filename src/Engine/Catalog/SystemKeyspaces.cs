@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Catalog;
 /// <summary>Keyspaces that every database has.</summary>
 internal static class SystemKeyspaces
 {
-    /// <summary>Catalog, keyspaces, descriptors, topology: range 0.</summary>
+    /// <summary>The catalog's keyspace: keyspaces, descriptors and topology.</summary>
     public const string Meta = "system.meta";
 
     /// <summary>The keyspace that clients find at first start.</summary>

@@ -29,7 +29,7 @@ internal sealed class ForcedPlan
     {
         (_snapshot, _request) = (snapshot, request);
         _leftOut = [.. request.LeaveOut ?? []];
-        if (WhyNot() is { } refusal)
+        if (CheckRequest() is { } refusal)
             throw new GrainDbException(refusal);
         _stranded =
         [
@@ -220,7 +220,7 @@ internal sealed class ForcedPlan
 
     private static Failure Invalid(string detail) => Failure.NotApplied(ErrorCode.InvalidRequest, detail);
 
-    private Failure? WhyNot()
+    private Failure? CheckRequest()
     {
         var (region, to, keyspace) = _request;
         if (!_snapshot.Regions.Contains(region, StringComparer.Ordinal))

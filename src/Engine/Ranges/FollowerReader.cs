@@ -47,7 +47,7 @@ public sealed class FollowerReader(
         lock (acceptor.Replica.Gate)
         {
             if (
-                WhyNot(
+                CheckReadable(
                     request.Generation,
                     request.AsOf,
                     request.Consistency,
@@ -83,7 +83,7 @@ public sealed class FollowerReader(
             lock (acceptor.Replica.Gate)
             {
                 if (
-                    WhyNot(request.Generation, at, request.Consistency, request.Reader, out at, out staleness) is
+                    CheckReadable(request.Generation, at, request.Consistency, request.Reader, out at, out staleness) is
                     { } failure
                 )
                     return ScanResult.Failed(failure);
@@ -109,7 +109,7 @@ public sealed class FollowerReader(
     /// Chooses the timestamp to read, and computes the maximum age of the state. Returns why the replica cannot serve
     /// the request; null if it can.
     /// </summary>
-    private Failure? WhyNot(
+    private Failure? CheckReadable(
         long generation,
         Timestamp asOf,
         ReadConsistency consistency,

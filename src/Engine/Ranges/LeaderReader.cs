@@ -62,7 +62,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var timeout = leadership.Patience();
+        var deadline = leadership.IntentDeadline();
         while (true)
         {
             Task ready;
@@ -77,7 +77,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (
                     ready.IsCompleted
                     && FindWriter(request, at) is { } writer
-                    && unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay
+                    && unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay
                 )
                     return ReadResult.Failed(inTheWay);
                 if (ready.IsCompleted)
@@ -88,7 +88,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 await ready;
             else if (leadership.Log!.MayAnswer(result.ReadTimestamp))
                 return result;
-            else if (await leadership.WhyNotConfirmedAsync() is { } unconfirmed)
+            else if (await leadership.ConfirmEpochAsync() is { } unconfirmed)
                 return ReadResult.Failed(unconfirmed);
             else if (leadership.Log.IsReadable(result.ReadTimestamp))
                 return result;
@@ -100,7 +100,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         ArgumentNullException.ThrowIfNull(request);
         var page = new ScanPage(request, _descriptor, leadership.Options.Partitioning);
-        var timeout = leadership.Patience();
+        var deadline = leadership.IntentDeadline();
         var (at, arrived, uncertain) = (request.AsOf, Timestamp.Zero, Timestamp.Zero);
         for (var slices = 1; ; slices++)
         {
@@ -121,7 +121,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                         is { } writer
                 )
                 {
-                    if (unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay)
+                    if (unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay)
                         return ScanResult.Failed(inTheWay);
                 }
                 else if (ready.IsCompleted && at.IsZero && FindIntent(page.Start, page.End, chosen) is not null)
@@ -143,7 +143,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 await Task.Yield();
         }
 
-        if (await leadership.WhyNotAnswerAsync(at) is { } unconfirmed)
+        if (await leadership.ConfirmReadAsync(at) is { } unconfirmed)
             return ScanResult.Failed(unconfirmed);
         var clock = request.Reader is null ? Timestamp.Zero : _replica.Clock.Last;
         return uncertain.IsZero
@@ -172,7 +172,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             ? request.Limit
             : KeyLimits.MaxHistoryVersions;
         var upTo = request.Before.IsZero ? Timestamp.Max : request.Before.Previous;
-        var timeout = leadership.Patience();
+        var deadline = leadership.IntentDeadline();
         var versions = new List<MvccVersion>();
         Timestamp threshold;
         while (true)
@@ -192,7 +192,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     break;
                 }
 
-                if (unfinished.WhyNotWaitFor(writer, timeout, out resolved) is { } inTheWay)
+                if (unfinished.BeginWait(writer, deadline, out resolved) is { } inTheWay)
                     return HistoryResult.Failed(inTheWay);
             }
 
@@ -200,7 +200,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         }
 
         var hasMore = HistoryPage.Cut(versions, limit);
-        if (!leadership.Log!.HasLease && await leadership.WhyNotConfirmedAsync() is { } unconfirmed)
+        if (!leadership.Log!.HasLease && await leadership.ConfirmEpochAsync() is { } unconfirmed)
             return HistoryResult.Failed(unconfirmed);
         var items = versions.ConvertAll(version =>
         {
@@ -223,7 +223,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<ExportPage> ExportAsync(RangeExport request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var timeout = leadership.Patience();
+        var deadline = leadership.IntentDeadline();
         var rows = new List<MvccRow>();
         ExportPage? page = null;
         while (page is null)
@@ -234,7 +234,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 leadership.Requests.Count();
                 if (
                     (
-                        TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.WhyNotServed(request.Generation)
+                        TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.CheckServing(request.Generation)
                     ) is
                     { } refused
                 )
@@ -242,7 +242,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 var isCommitted = ready.IsCompleted;
                 if (isCommitted && FindIntent(request.Key, _descriptor.End, request.UpTo) is { } writer)
                 {
-                    if (unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay)
+                    if (unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay)
                         return ExportPage.Failed(inTheWay);
                 }
                 else if (isCommitted)
@@ -260,7 +260,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             await ready;
         }
 
-        return await leadership.WhyNotAnswerAsync(request.UpTo) is { } unconfirmed
+        return await leadership.ConfirmReadAsync(request.UpTo) is { } unconfirmed
             ? ExportPage.Failed(unconfirmed)
             : page with
             {
@@ -272,7 +272,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<Failure?> RefreshAsync(RangeRefresh request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var timeout = leadership.Patience();
+        var deadline = leadership.IntentDeadline();
         while (true)
         {
             Task ready;
@@ -286,7 +286,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (
                     ready.IsCompleted
                     && FindIntent(request) is { } writer
-                    && unfinished.WhyNotWaitFor(writer, timeout, out ready) is { } inTheWay
+                    && unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay
                 )
                     return inTheWay;
                 isReady = ready.IsCompleted; // read it only once: it may become true without any check of the request
@@ -295,7 +295,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             }
 
             if (isReady)
-                return changed ?? await leadership.WhyNotAnswerAsync(request.UpTo);
+                return changed ?? await leadership.ConfirmReadAsync(request.UpTo);
             await ready;
         }
     }
@@ -481,7 +481,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
     private Failure? Check(RangeHistory request)
     {
-        if (leadership.WhyNotServed(request.Generation) is { } refused)
+        if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         if (!_descriptor.Contains(request.Key.Span))
             return leadership.Moved();

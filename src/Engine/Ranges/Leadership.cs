@@ -65,7 +65,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// Why the voters must not change now; null if they may. The new range can only be filled from the replicas that
     /// applied the split, so these must stay until it is led. Requires the gate.
     /// </summary>
-    public Failure? WhyNotChangeVoters() =>
+    public Failure? CheckVoterChange() =>
         (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
             ? RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
@@ -123,7 +123,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// <summary>
     /// Returns why a request with this generation is refused; null if it is served. Requires the gate.
     /// </summary>
-    public Failure? WhyNotServed(long generation) => Refusal ?? (generation == Descriptor.Generation ? null : Moved());
+    public Failure? CheckServing(long generation) => Refusal ?? (generation == Descriptor.Generation ? null : Moved());
 
     /// <summary>
     /// Returns the refusal of a record if this node's memory has reached a level, or the voters below it are no quorum;
@@ -150,18 +150,18 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// Asks a quorum whether this epoch is still valid. Confirms everything that was read before this call.
     /// </summary>
     /// <returns>Null if it is valid.</returns>
-    public async Task<Failure?> WhyNotConfirmedAsync() => await Log!.ConfirmAsync() ? null : NoQuorum();
+    public async Task<Failure?> ConfirmEpochAsync() => await Log!.ConfirmAsync() ? null : NoQuorum();
 
     /// <summary>
     /// Checks whether an answer based on data up to a timestamp may be given: no other leader existed meanwhile, and
     /// later leaders begin above the timestamp.
     /// </summary>
     /// <returns>Null if it may.</returns>
-    public async ValueTask<Failure?> WhyNotAnswerAsync(Timestamp at)
+    public async ValueTask<Failure?> ConfirmReadAsync(Timestamp at)
     {
         while (!Log!.MayAnswer(at))
         {
-            if (await WhyNotConfirmedAsync() is { } unconfirmed)
+            if (await ConfirmEpochAsync() is { } unconfirmed)
                 return unconfirmed;
             if (Log.IsReadable(at))
                 break;
@@ -171,21 +171,21 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     }
 
     /// <summary>Returns until when a new request may wait for undecided transactions, by the monotonic clock.</summary>
-    public long Patience() =>
+    public long IntentDeadline() =>
         options.Time.GetTimestamp() + (long)(IntentTimeout.TotalSeconds * options.Time.TimestampFrequency);
 
-    public bool IsOver(long timeout) => options.Time.GetTimestamp() >= timeout;
+    public bool IsOver(long deadline) => options.Time.GetTimestamp() >= deadline;
 
     /// <summary>
     /// Repeats an attempt until it has an answer. Proposals need a recent confirmation of the epoch by a quorum.
     /// </summary>
     /// <param name="attempt">
-    /// Runs with the gate while the leader serves. Gets the request's <see cref="Patience"/>.
+    /// Runs with the gate while the leader serves. Gets the request's <see cref="IntentDeadline"/>.
     /// </param>
     public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt)
         where T : IFailable<T>?
     {
-        var timeout = Patience();
+        var deadline = IntentDeadline();
         while (true)
         {
             if (Log is not { } log || (!log.HasLease && !await log.ConfirmAsync()))
@@ -195,7 +195,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             {
                 try
                 {
-                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(timeout);
+                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(deadline);
                 }
                 catch (OutOfMemoryException)
                 {

@@ -109,7 +109,7 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             proposals.Propose(type, commit, payload.WrittenSpan, writes, ToResult(logged), logged: logged)
                 is { } proposal
             ? new(proposal.Task)
-            : new(WriteResult.Failed(proposals.WhyRefused()));
+            : new(WriteResult.Failed(proposals.RefusalReason()));
     }
 
     private WriteResult ToResult(LoggedWrite write) =>

@@ -80,7 +80,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="configuration">The configuration in the record; null for none.</param>
     /// <param name="transactional">The transaction record, if it is one.</param>
     /// <param name="logged">The head of the record, if it has a write's id.</param>
-    /// <returns>Null if the log refuses the record; see <see cref="WhyRefused"/>.</returns>
+    /// <returns>Null if the log refuses the record; see <see cref="RefusalReason"/>.</returns>
     public Proposal? Propose(
         byte type,
         Timestamp timestamp,
@@ -141,7 +141,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// Returns why the log refused a record. It also refuses new records while it removes those that a full disk has
     /// refused.
     /// </summary>
-    public Failure WhyRefused() =>
+    public Failure RefusalReason() =>
         leadership.Refusal
         ?? (
             leadership.FullReason is { } full
@@ -259,7 +259,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     }
 
     private async Task<WriteResult> ConfirmAsync(WriteResult result) =>
-        await leadership.WhyNotConfirmedAsync() is { } unconfirmed ? WriteResult.Failed(unconfirmed) : result;
+        await leadership.ConfirmEpochAsync() is { } unconfirmed ? WriteResult.Failed(unconfirmed) : result;
 
     private static bool IsLive(bool tombstone, Timestamp expiresAt, Timestamp at) =>
         !tombstone && (expiresAt.IsZero || expiresAt > at);

@@ -119,7 +119,7 @@ public sealed class RangeChangeFeed
                     return RangeChangesResult.Failed(failure);
                 if (watcher is null || HasResult(selection, request))
                 {
-                    return await _leadership.WhyNotAnswerAsync(selection.UpTo) is { } unconfirmed
+                    return await _leadership.ConfirmReadAsync(selection.UpTo) is { } unconfirmed
                         ? RangeChangesResult.Failed(unconfirmed)
                         : new RangeChangesResult
                         {
@@ -204,7 +204,7 @@ public sealed class RangeChangeFeed
     /// </summary>
     private Failure? Check(RangeChanges request, Timestamp after)
     {
-        if (_leadership.WhyNotServed(request.Generation) is { } refused)
+        if (_leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         if (request.MaxChanges < 1 || request.MaxBytes < 1)
             return RangeFailures.Invalid("maxChanges and maxBytes must be at least 1");

@@ -158,7 +158,7 @@ public sealed partial class RangeLeader
             return _leadership.Refusal;
         lock (_replica.Gate)
         {
-            if (_leadership.WhyNotChangeVoters() is { } unfinished)
+            if (_leadership.CheckVoterChange() is { } unfinished)
                 return unfinished;
         }
 
@@ -171,7 +171,7 @@ public sealed partial class RangeLeader
         {
             lock (_replica.Gate)
             {
-                if (_leadership.WhyNotChangeVoters() is not null)
+                if (_leadership.CheckVoterChange() is not null)
                     return null;
                 var (now, payload) = (_replica.Clock.Now(), ConfigurationCodec.Encode(configuration));
                 return _proposals
@@ -298,7 +298,7 @@ public sealed partial class RangeLeader
                 _proposals.Propose(RangeRecordType.LeaderStart, now, payload, null, ProposalQueue.Done)
                 is not { } proposal
             )
-                return _proposals.WhyRefused();
+                return _proposals.RefusalReason();
             start = proposal;
         }
 

@@ -104,7 +104,7 @@ public sealed partial class RangeLeader
         {
             failure = _leadership.Refusal
                 ?? (Decisions.IsClosed ? RangeFailures.Invalid("the keyspace is being deleted") : null)
-                ?? WhyNotFilled(head.Voters)
+                ?? CheckFillable(head.Voters)
                 ?? CheckRoomForCopy();
             _leadership.IsSplitting = true;
             if (failure is not null || (_transactions.HasPrepared && !SplittingFaults.SplitPrepared))
@@ -128,7 +128,7 @@ public sealed partial class RangeLeader
                 is not { } proposal
             )
             {
-                failure = _proposals.WhyRefused();
+                failure = _proposals.RefusalReason();
                 return null;
             }
 
@@ -157,7 +157,7 @@ public sealed partial class RangeLeader
     /// Returns why the replicas of the new range could not all be filled, each from the voter beside it; null if they
     /// could. Requires the gate.
     /// </summary>
-    private Failure? WhyNotFilled(RangeConfiguration voters) =>
+    private Failure? CheckFillable(RangeConfiguration voters) =>
         SplittingFaults.ChangeVotersMeanwhile
         || (
             HasSettledVoters

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Ranges;
 /// The largest value in bytes, up to <see cref="KeyLimits.AbsoluteMaxValueBytes"/>. System keyspaces always have that.
 /// </param>
 /// <param name="Nonce">
-/// A random number for each activation. It distinguishes a restarted leader from its predecessor.
+/// A random number for each campaign. It distinguishes a restarted leader from its predecessor.
 /// </param>
 /// <param name="Schedule">Runs the flush loop on a thread that may block.</param>
 /// <param name="Time">The monotonic clock.</param>

@@ -29,7 +29,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     public Failure? Check(RangeWrite request)
     {
-        if (leadership.WhyNotServed(request.Generation) is { } refused)
+        if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         if (request.Writes.Length is 0 or > MaxWritesPerCommit)
             return RangeFailures.Invalid(
@@ -63,7 +63,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     public Failure? Check(RangeTransact request)
     {
-        if (leadership.WhyNotServed(request.Generation) is { } refused)
+        if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         var transaction = request.Request;
         if (!transaction.AsOf.IsZero && transaction.AsOf != RangeTransact.KeepsExpiry)
@@ -94,7 +94,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     private Failure? Check(TransactionWork work)
     {
-        if (leadership.WhyNotServed(work.Generation) is { } refused)
+        if (leadership.CheckServing(work.Generation) is { } refused)
             return refused;
         if (work.Transaction.IsNone || work.ReadTimestamp.IsZero)
             return RangeFailures.Invalid("a transaction needs an id and a snapshot");

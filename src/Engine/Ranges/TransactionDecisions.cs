@@ -193,7 +193,7 @@ public sealed class TransactionDecisions
     /// Returns why a transaction is refused because of its age: its abort may have been removed from memory early. Null
     /// if that is impossible.
     /// </summary>
-    internal Failure? WhyForgotten(TransactionId transaction) =>
+    internal Failure? CheckNotForgotten(TransactionId transaction) =>
         transaction.Began <= State.Decisions.ForgottenUpTo
             ? Failure.NotApplied(
                 ErrorCode.TransactionExpired,
@@ -221,7 +221,7 @@ public sealed class TransactionDecisions
         var now = _replica.Clock.Now();
         foreach (var resolution in resolutions)
         {
-            if (!resolution.IsSettled && WhyImpossible(resolution) is { } impossible)
+            if (!resolution.IsSettled && CheckResolution(resolution) is { } impossible)
                 return impossible;
             if (
                 (_ahead.FindResolve(resolution.Transaction) ?? _ahead.FindCommit(resolution.Transaction)) is
@@ -364,7 +364,7 @@ public sealed class TransactionDecisions
             )
             is not { } proposal
         )
-            return new(WriteResult.Failed(_proposals.WhyRefused()));
+            return new(WriteResult.Failed(_proposals.RefusalReason()));
         _ahead.AddResolve(resolutions, proposal);
         return new(proposal.Task);
     }
@@ -373,7 +373,7 @@ public sealed class TransactionDecisions
     /// Returns why a decision cannot come from a correct coordinator. Logging it would stop every replica or make every
     /// clock wrong.
     /// </summary>
-    private Failure? WhyImpossible(Resolution resolution)
+    private Failure? CheckResolution(Resolution resolution)
     {
         var commit = resolution.CommitTimestamp;
         if (

@@ -158,7 +158,7 @@ internal sealed class TransactionParticipant(
             proposals.Propose(record.Type, commit, record.Payload, writes, result, transactional: record)
             is not { } proposal
         )
-            return new(WriteResult.Failed(proposals.WhyRefused()));
+            return new(WriteResult.Failed(proposals.RefusalReason()));
         _ahead.AddCommit(head, proposal);
         return new(proposal.Task);
     }
@@ -181,7 +181,7 @@ internal sealed class TransactionParticipant(
             return PrepareResult.Failed(
                 Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {work.Transaction} is already decided")
             );
-        if (decisions.WhyForgotten(work.Transaction) is { } forgotten)
+        if (decisions.CheckNotForgotten(work.Transaction) is { } forgotten)
             return PrepareResult.Failed(forgotten);
         if (decisions.IsClosed)
             return PrepareResult.Failed(KeyspaceIsBeingDeleted);
@@ -200,7 +200,7 @@ internal sealed class TransactionParticipant(
             return stamp.To(record => new PrepareResult { Repeated = record });
         if (_conflicts.FindHolder(work) is not null)
             return rule.Meet<PrepareResult>(timeout);
-        if ((WhyNotAbove(work) ?? _conflicts.FindChanged(work)) is { } refused)
+        if ((AdvanceToSnapshot(work) ?? _conflicts.FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
         if ((CheckDeadline(work.Deadline, at) ?? TransactionConflicts.FindExpired(work, at)) is { } late)
@@ -230,7 +230,7 @@ internal sealed class TransactionParticipant(
             )
             is not { } proposal
         )
-            return PrepareResult.Failed(proposals.WhyRefused());
+            return PrepareResult.Failed(proposals.RefusalReason());
         _ahead.AddPrepare(transaction, proposal);
         return Prepared(new(proposal.Task));
 
@@ -252,7 +252,7 @@ internal sealed class TransactionParticipant(
         var holdsElsewhere = request.Others.Length > 0;
         if (decisions.TryFindDecided(work.Transaction, out var decided))
             return Committed(new(decided));
-        if (decisions.WhyForgotten(work.Transaction) is { } forgotten)
+        if (decisions.CheckNotForgotten(work.Transaction) is { } forgotten)
             return RangeCommitResult.Failed(
                 State.Commits.MayHaveForgotten(work.Transaction)
                     ? TransactionDecisions.Forgotten(work.Transaction)
@@ -280,7 +280,7 @@ internal sealed class TransactionParticipant(
                 : unfinished.WaitFor<RangeCommitResult>(holder, timeout);
         }
 
-        if ((WhyNotAbove(work) ?? (holdsElsewhere ? WhyNotDecide(request) : null)) is { } below)
+        if ((AdvanceToSnapshot(work) ?? (holdsElsewhere ? CheckCanDecide(request) : null)) is { } below)
             return RangeCommitResult.Failed(below);
         if (_conflicts.FindChanged(work) is { } changed)
             return _conflicts.FindOwn(work) is { } own
@@ -422,7 +422,7 @@ internal sealed class TransactionParticipant(
 
         if (State.Commits.MayHaveForgotten(request.Transaction))
             return TransactResult.Failed(TransactionDecisions.Forgotten(request.Transaction));
-        if (decisions.WhyForgotten(request.Transaction) is { } forgotten)
+        if (decisions.CheckNotForgotten(request.Transaction) is { } forgotten)
             return TransactResult.Failed(forgotten);
         return null;
     }
@@ -448,7 +448,7 @@ internal sealed class TransactionParticipant(
     /// <summary>
     /// Raises the clock above the transaction's snapshot, and returns why the snapshot cannot be used, or null.
     /// </summary>
-    private Failure? WhyNotAbove(TransactionWork work)
+    private Failure? AdvanceToSnapshot(TransactionWork work)
     {
         if (!TransactionFaults.BelowReadTimestamp && !_replica.Clock.TryReceive(work.ReadTimestamp))
             return RangeFailures.Invalid($"{work.ReadTimestamp} is too far ahead of this node's clock");
@@ -461,7 +461,7 @@ internal sealed class TransactionParticipant(
     /// Returns why this range cannot decide for others now; null if it can. Raises the clock above their prepare
     /// timestamps.
     /// </summary>
-    private Failure? WhyNotDecide(RangeCommit request)
+    private Failure? CheckCanDecide(RangeCommit request)
     {
         if (State.Unsettled.Count + _ahead.Unsettled >= _replica.Options.Capacity.Unsettled)
         {
@@ -563,13 +563,13 @@ internal sealed class TransactionParticipant(
             return OtherRequest();
         if ((!own.IsNone && holder.Id < own) || leadership.IsOver(timeout))
             return Refused(
-                unfinished.WhyCutOff(holder)
+                unfinished.CheckReachable(holder)
                     ?? RangeFailures.TryAgain(
                         ErrorCode.IdempotencyInProgress,
                         "the same request is still being processed"
                     )
             );
-        return unfinished.WhyNotWaitFor(holder, timeout, out var resolved) is { } inTheWay
+        return unfinished.BeginWait(holder, timeout, out var resolved) is { } inTheWay
             ? Refused(inTheWay)
             : new(null, null, null, resolved);
 

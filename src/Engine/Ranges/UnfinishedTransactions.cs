@@ -62,12 +62,12 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// Returns a task that completes with the decision on a prepared transaction, or the reason why the request cannot
     /// wait. Requires the gate.
     /// </summary>
-    public Failure? WhyNotWaitFor(PreparedTransaction transaction, long timeout, out Task resolved)
+    public Failure? BeginWait(PreparedTransaction transaction, long deadline, out Task resolved)
     {
         resolved = Task.CompletedTask;
-        if (WhyCutOff(transaction) is { } cutOff)
+        if (CheckReachable(transaction) is { } cutOff)
             return cutOff;
-        if (leadership.IsOver(timeout))
+        if (leadership.IsOver(deadline))
             return RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
                 $"transaction {transaction.Id} holds this key and is still undecided; try again. "
@@ -78,7 +78,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
                 ErrorCode.Overloaded,
                 $"too many requests wait for transactions in range {leadership.Range}"
             );
-        resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), timeout);
+        resolved = _waiters.WaitAsync(transaction.Id, _time.GetTimestamp(), deadline);
         return null;
     }
 
@@ -86,7 +86,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// Returns the refusal of a request that meets a transaction whose anchor is in an unreachable region; null if a
     /// decision can arrive.
     /// </summary>
-    public Failure? WhyCutOff(PreparedTransaction transaction) =>
+    public Failure? CheckReachable(PreparedTransaction transaction) =>
         UnreachableRegionOf(transaction) is { } region
             ? RangeFailures.TryAgain(
                 ErrorCode.RegionUnreachable,
@@ -118,9 +118,9 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     }
 
     /// <summary>Returns an attempt that waits for the decision on a prepared transaction. Requires the gate.</summary>
-    public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long timeout)
+    public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long deadline)
         where T : IFailable<T> =>
-        WhyNotWaitFor(transaction, timeout, out var resolved) is { } refusal
+        BeginWait(transaction, deadline, out var resolved) is { } refusal
             ? T.Failed(refusal)
             : Attempted<T>.After(resolved);
 

@@ -33,7 +33,7 @@ internal static class VersionImport
         Attempted<WriteResult> Propose()
         {
             var replica = leadership.Replica;
-            if (leadership.WhyNotServed(request.Generation) is { } refused)
+            if (leadership.CheckServing(request.Generation) is { } refused)
                 return WriteResult.Failed(refused);
             if (!replica.Store.GcThreshold.IsZero && !request.Versions.IsEmpty)
                 return WriteResult.Failed(RangeFailures.Invalid($"range {leadership.Range} is not being restored"));
@@ -54,7 +54,7 @@ internal static class VersionImport
                 )
                 is not { } proposal
             )
-                return WriteResult.Failed(proposals.WhyRefused());
+                return WriteResult.Failed(proposals.RefusalReason());
             return new(new(proposal.Task), null);
         }
     }

@@ -34,7 +34,7 @@ internal sealed class WaitDie(
         var holders = obstacles.Select(obstacle => obstacle.Holder).Distinct().ToList();
 
         // A conflict would make the client try again at once.
-        if (holders.Select(unfinished.WhyCutOff).FirstOrDefault(failure => failure is not null) is { } cutOff)
+        if (holders.Select(unfinished.CheckReachable).FirstOrDefault(failure => failure is not null) is { } cutOff)
             return T.Failed(cutOff);
         var older = holders.FindAll(holder => holder.Id < work.Transaction && ahead.FindResolve(holder.Id) is null);
         var younger = leadership.IsOver(timeout) ? holders.Find(holder => work.Transaction < holder.Id) : null;
@@ -51,7 +51,7 @@ internal sealed class WaitDie(
 
         if (older is not [var doubtful, ..])
             return unfinished.WaitFor<T>(holders[0], timeout);
-        if (unfinished.WhyNotWaitFor(doubtful, timeout, out var resolved) is { } refusal)
+        if (unfinished.BeginWait(doubtful, timeout, out var resolved) is { } refusal)
             return T.Failed(refusal);
         return Attempted<T>.After(() => AskAnchorAsync(doubtful, resolved));
     }

@@ -64,14 +64,14 @@ public sealed partial class ReplicaAcceptor
     {
         if (timeout <= TimeSpan.Zero)
             return _turn.TryEnter();
-        Interlocked.Increment(ref _impatient);
+        Interlocked.Increment(ref _turnWaiters);
         try
         {
             return _turn.TryEnter(timeout);
         }
         finally
         {
-            Interlocked.Decrement(ref _impatient);
+            Interlocked.Decrement(ref _turnWaiters);
         }
     }
 

@@ -28,7 +28,7 @@ namespace GrainDb.Engine.Replication;
 public sealed partial class ReplicaAcceptor : IDisposable
 {
     /// <summary>How long a backlog lets others take the turn first.</summary>
-    private static readonly TimeSpan Courtesy = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MaxYield = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Keys that one hold of the gate examines for garbage.</summary>
     private const int CollectedPerSlice = 2_000;
@@ -37,7 +37,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     private readonly Lock _turn = new();
 
     // How many wait for the turn with a short timeout. Interlocked.
-    private int _impatient;
+    private int _turnWaiters;
 
     private readonly ReplicationOptions _options;
     private readonly TimeProvider _time;
@@ -164,7 +164,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         lock (_turn)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            if (WhyNotPromise(request) is { } refusal)
+            if (CheckPromise(request) is { } refusal)
                 return refusal;
             if (request.IsTrial)
                 return Granted();
@@ -290,8 +290,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
             var isCollecting = Replica.Options.Memory.Level >= MemoryLevel.Full && Replica.HasGarbage;
             while (isCollecting)
                 isCollecting = !Replica.CollectGarbageSlice(CollectedPerSlice);
-            if (Volatile.Read(ref _impatient) > 0)
-                SpinWait.SpinUntil(() => Volatile.Read(ref _impatient) == 0, Courtesy);
+            if (Volatile.Read(ref _turnWaiters) > 0)
+                SpinWait.SpinUntil(() => Volatile.Read(ref _turnWaiters) == 0, MaxYield);
         }
     }
 
@@ -342,7 +342,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
             Closed = Applier.ClosedByLeader,
         };
 
-    private PromiseAnswer? WhyNotPromise(PromiseRequest request)
+    private PromiseAnswer? CheckPromise(PromiseRequest request)
     {
         if (request.Replica != Id)
             return Answer(PromiseOutcome.UnknownReplica);

@@ -150,7 +150,7 @@ public static class SagaMachine
         if (SagaIndexRow.StepOf(state) is not { } step)
             return state.IsBackward ? Backward(state, now, NothingInFlight) : Forward(state, now, NothingInFlight);
         return state.StuckIn is null
-            ? [new SagaAction.Append(new SagaEvent.Stuck(now, step.Step.Name, WhyLogFull(state)))]
+            ? [new SagaAction.Append(new SagaEvent.Stuck(now, step.Step.Name, LogFullReason(state)))]
             : [new SagaAction.Wait(null)];
     }
 
@@ -300,10 +300,10 @@ public static class SagaMachine
         );
     }
 
-    internal static string WhyLogFull(SagaState state) =>
+    internal static string LogFullReason(SagaState state) =>
         $"the saga's log has {state.Rows} rows, and the limit is {SagaLimits.MaxLogRows}; close the saga";
 
-    private static Failure LogFull(SagaState state) => Refused(WhyLogFull(state));
+    private static Failure LogFull(SagaState state) => Refused(LogFullReason(state));
 
     private static Failure PastPivot(SagaState state) =>
         Failure.NotApplied(ErrorCode.SagaPastPivot, $"saga {state.Id} is past the point of no return");

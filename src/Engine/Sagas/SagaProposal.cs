@@ -136,7 +136,7 @@ public sealed class SagaProposal
                 ? new SagaVerdict.Refused(
                     Conflict($"saga {state.Id} already has {SagaLimits.MaxSignals} signals, which is the limit")
                 )
-            : state.IsLogFull ? new SagaVerdict.Refused(Conflict(SagaMachine.WhyLogFull(state)))
+            : state.IsLogFull ? new SagaVerdict.Refused(Conflict(SagaMachine.LogFullReason(state)))
             : new SagaVerdict.Row(new SagaEvent.SignalReceived(now, name, payload)));
 
     /// <summary>Does what a person asks. Pausing a paused saga, or resuming one that runs, is not an error.</summary>

@@ -247,7 +247,7 @@ public sealed record SagaState
         if (IsPaused)
             return PauseReason;
         if (IsLogFull)
-            return SagaMachine.WhyLogFull(this);
+            return SagaMachine.LogFullReason(this);
         if (StuckIn is { } stuck)
             return $"{stuck}: "
                 + $"{(Find(stuck) is { Status: not SagaStepStatus.Rejected, Reason: { } last } ? last : StuckReason)}";

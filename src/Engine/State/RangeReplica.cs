@@ -148,7 +148,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 log,
                 HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation)
             );
-            if (ReplicaFiles.WhyPromiseIsLost(log, replica.Promise) is { } lost)
+            if (ReplicaFiles.LostPromiseReason(log, replica.Promise) is { } lost)
                 throw new WalCorruptionException(options.Directory, 0, lost);
             replica.Recover();
             if (replica.Promise.ReplicaState == (byte)ReplicaState.Member)

@@ -76,7 +76,7 @@ public static class ReplicaFiles
                 options.Range,
                 options.Incarnation
             );
-            return WhyPromiseIsLost(log, promise) is not null;
+            return LostPromiseReason(log, promise) is not null;
         }
         catch (WalCorruptionException exception) when (exception is not UnknownFormatException)
         {
@@ -89,7 +89,7 @@ public static class ReplicaFiles
     /// promised durably. So if the log has a higher epoch than the promise, the promise file was deleted or replaced by
     /// an older one.
     /// </summary>
-    internal static string? WhyPromiseIsLost(WriteAheadLog log, HardState promise) =>
+    internal static string? LostPromiseReason(WriteAheadLog log, HardState promise) =>
         (promise == NoPromise || promise == Unfilled) && log.HasAside
             ? "a damaged log was put aside, and there is no hard state"
         : log.LastEpoch > promise.PromisedEpoch

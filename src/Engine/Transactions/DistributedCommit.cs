@@ -78,8 +78,8 @@ internal sealed class DistributedCommit
             return await CommitAsync(Timestamp.Zero, budget);
         if (
             (
-                WhyCutOff(_anchor.Range)
-                ?? _otherRanges.Select(WhyCutOff).FirstOrDefault(failure => failure is not null)
+                CheckReachable(_anchor.Range)
+                ?? _otherRanges.Select(CheckReachable).FirstOrDefault(failure => failure is not null)
             ) is
             { } cutOff
         )
@@ -131,7 +131,7 @@ internal sealed class DistributedCommit
         return CoordinatorFaults.AckBeforeDecision ? Committed(prepared.Timestamp) : await deciding;
     }
 
-    private Failure? WhyCutOff(RangeId range) =>
+    private Failure? CheckReachable(RangeId range) =>
         _context.UnreachableRegionOf(range) is { } region
             ? Failure.NotApplied(
                 ErrorCode.RegionUnreachable,

@@ -65,7 +65,7 @@ public sealed class OneRequestTransaction
             .Concat(request.Reads.Select(WhyNot))
             .Concat(request.Writes.Select(write => WhyNot(write, context)))
             .FirstOrDefault(failure => failure is not null)
-            ?? WhyNotTogether(request);
+            ?? CheckTotals(request);
     }
 
     /// <summary>Runs the transaction until it has an answer or the time is up.</summary>
@@ -402,7 +402,7 @@ public sealed class OneRequestTransaction
             ? Invalid("a write cannot delete and increment")
         : WriteRules.Check(write.Keyspace, write.Write, context);
 
-    private static Failure? WhyNotTogether(TransactRequest request)
+    private static Failure? CheckTotals(TransactRequest request)
     {
         if (
             request.Writes.Sum(write => (long)write.Write.Key.Length + write.Write.Value.Length)

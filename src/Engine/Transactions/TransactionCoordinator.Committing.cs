@@ -36,7 +36,7 @@ public sealed partial class TransactionCoordinator
         {
             isFirst = _outcome.Status == TransactionStatus.Active;
             if (_commit is null && !isFirst)
-                return CommitResult.Failed(WhyNotActive()!);
+                return CommitResult.Failed(CheckActive()!);
             if (isFirst)
                 _outcome = new() { Status = TransactionStatus.Preparing };
             if (_outcome.Status is TransactionStatus.Committed or TransactionStatus.Aborted)

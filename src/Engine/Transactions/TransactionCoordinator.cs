@@ -200,7 +200,7 @@ public sealed partial class TransactionCoordinator
         if (write.KeepsExpiry)
             return await WriteKeepingExpiryAsync(keyspace, routed, budget, cancellationToken);
         lock (_gate)
-            return WhyNotActive() ?? _writes.Add(keyspace, routed);
+            return CheckActive() ?? _writes.Add(keyspace, routed);
     }
 
     /// <summary>
@@ -326,7 +326,7 @@ public sealed partial class TransactionCoordinator
                 null when read.Found => write.Expiring(read.ExpiresAt.GetValueOrDefault(), read.ReadTimestamp),
                 _ => write,
             };
-            return WhyNotActive() ?? _writes.Add(keyspace, kept);
+            return CheckActive() ?? _writes.Add(keyspace, kept);
         }
     }
 
@@ -441,11 +441,11 @@ public sealed partial class TransactionCoordinator
         lock (_gate)
         {
             _lastUse = _context.Time.GetTimestamp();
-            return WhyNotActive();
+            return CheckActive();
         }
     }
 
-    private Failure? WhyNotActive() =>
+    private Failure? CheckActive() =>
         _outcome.Status switch
         {
             TransactionStatus.Active => null,

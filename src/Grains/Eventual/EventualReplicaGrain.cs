@@ -24,7 +24,7 @@ internal sealed class EventualReplicaGrain(
     EventualAnswers answers,
     EventualCoordinator coordinator,
     EventualHost host,
-    AntiEntropy care
+    AntiEntropy antiEntropy
 ) : Grain, IEventualReplicaGrain
 {
     private RangeId _partition;
@@ -68,7 +68,7 @@ internal sealed class EventualReplicaGrain(
     public Task<bool?> DismissAsync(ReadOnlyMemory<byte> key, Dot winner) =>
         answers.DismissAsync(_partition, key, winner);
 
-    public Task<bool> CompareAsync() => Task.FromResult(care.Request(_partition));
+    public Task<bool> CompareAsync() => Task.FromResult(antiEntropy.Request(_partition));
 
     public async Task CheckpointAsync()
     {

@@ -214,7 +214,9 @@ internal sealed class EventualStore(
             }
             catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
             {
-                return GrainCalls.WhyRejected(exception) is { } rejected ? EventualWriteResult.Failed(rejected) : null;
+                return GrainCalls.RejectionReason(exception) is { } rejected
+                    ? EventualWriteResult.Failed(rejected)
+                    : null;
             }
         }
     }
@@ -247,15 +249,15 @@ internal sealed class EventualStore(
             // A silent replica, or one without a quorum, must leave time for another.
             if (budget.IsOver)
                 return last;
-            var patience = new TimeBudget(time, replica == candidates[^1] ? budget.Left : budget.Left / 2);
-            var request = new CoordinateRead(partition.Configuration.Version, key, level, patience.LeftForCallee);
+            var attemptBudget = new TimeBudget(time, replica == candidates[^1] ? budget.Left : budget.Left / 2);
+            var request = new CoordinateRead(partition.Configuration.Version, key, level, attemptBudget.LeftForCallee);
             try
             {
                 var running =
                     replica.Node == node.Name
                         ? coordinator.ReadAsync(partition.Range.Id, request)
                         : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
-                last = await running.WaitAsync(patience.Left, time, cancellationToken);
+                last = await running.WaitAsync(attemptBudget.Left, time, cancellationToken);
             }
             catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
             {

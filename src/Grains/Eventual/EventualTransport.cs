@@ -28,7 +28,7 @@ internal sealed class EventualTransport(
     /// References to replicas, until they are <see cref="ForgetAll">forgotten</see>: making one costs as much as a
     /// short call.
     /// </summary>
-    private readonly ConcurrentDictionary<(RangeId Partition, string Node), IEventualReplicaGrain> _voices = new();
+    private readonly ConcurrentDictionary<(RangeId Partition, string Node), IEventualReplicaGrain> _references = new();
 
     private readonly ConcurrentDictionary<(RangeId Partition, string Node), MergeLane> _lanes = new();
     private readonly ConcurrentDictionary<string, MergeRoom> _rooms = new(StringComparer.Ordinal);
@@ -135,17 +135,17 @@ internal sealed class EventualTransport(
 
     /// <summary>The replica's grain on a node.</summary>
     public IEventualReplicaGrain On(RangeId partition, string name) =>
-        _voices.TryGetValue((partition, name), out var voice)
-            ? voice
-            : _voices[(partition, name)] = grains.GetGrain<IEventualReplicaGrain>(
+        _references.TryGetValue((partition, name), out var cached)
+            ? cached
+            : _references[(partition, name)] = grains.GetGrain<IEventualReplicaGrain>(
                 new ReplicaKey(partition, name).ToString()
             );
 
     /// <summary>Forgets deleted partitions. Messages that are under way go on.</summary>
     public void ForgetAll(Func<RangeId, bool> isGone)
     {
-        foreach (var to in _voices.Keys.Where(to => isGone(to.Partition)))
-            _voices.TryRemove(to, out _);
+        foreach (var to in _references.Keys.Where(to => isGone(to.Partition)))
+            _references.TryRemove(to, out _);
         foreach (var to in _lanes.Keys.Where(to => isGone(to.Partition)))
             _lanes.TryRemove(to, out _);
         foreach (var to in _missed.Keys.Where(to => isGone(to.Partition)))

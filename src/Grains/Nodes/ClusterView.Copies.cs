@@ -18,13 +18,13 @@ internal sealed partial class ClusterView
 
     /// <summary>Full memory is no reason: the remedy is to restart each node with more.</summary>
     public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
-        storage.Room.FullReason ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNoNodeMayStop;
+        storage.Room.FullReason ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).MustNotStopReason;
 
     /// <summary>A full node takes no snapshot, so waiting would only keep it from serving reads.</summary>
     public async Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
         _hasCaughtUp || storage.Room.FullReason is not null || storage.Memory.Level == MemoryLevel.Exhausted
             ? null
-            : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).WhyNotCaughtUp;
+            : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).BehindReason;
 
     /// <summary>
     /// Callers share a look that is under way: probes may need no key, and each look calls every node. It goes on when
@@ -88,5 +88,5 @@ internal sealed partial class ClusterView
         static bool IsFound(string? problem) => problem is not null;
     }
 
-    private sealed record CopyVerdicts(string? WhyNoNodeMayStop, string? WhyNotCaughtUp);
+    private sealed record CopyVerdicts(string? MustNotStopReason, string? BehindReason);
 }

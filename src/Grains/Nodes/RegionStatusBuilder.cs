@@ -31,13 +31,13 @@ internal sealed class RegionStatusBuilder(
                     [.. regions[region].Select(row => new RegionNode(row.Name, isLive(row.Name)))],
                     IsWitness: regions[region].All(row => row.IsWitness),
                     IsOwn: regions[region].Any(row => row.Name == ownNode),
-                    WhyNoFailover(region),
+                    CheckFailover(region),
                     ReadersIn(region)
                 )),
         ];
     }
 
-    private string? WhyNoFailover(string region)
+    private string? CheckFailover(string region)
     {
         if (!snapshot.Members.Any(row => row.Region != region && !row.IsWitness))
             return "no other region can hold data";

@@ -17,7 +17,7 @@ internal static class GrainCalls
         || OutOfMemory.IsCause(exception);
 
     /// <summary>Why certainly no grain ran; null when one may have run.</summary>
-    public static Failure? WhyRejected(Exception exception) =>
+    public static Failure? RejectionReason(Exception exception) =>
         exception switch
         {
             PlacementUnavailableException { IsRegionUnreachable: true } => Failure.NotApplied(
@@ -41,7 +41,7 @@ internal static class GrainCalls
             {
                 Detail = "a node ran out of memory during the request",
             }
-            : WhyRejected(exception) ?? (IsCallFailure(exception) ? unanswered : null);
+            : RejectionReason(exception) ?? (IsCallFailure(exception) ? unanswered : null);
 
     /// <summary>Waits for a grain call.</summary>
     /// <exception cref="GrainDbException">The call itself failed.</exception>

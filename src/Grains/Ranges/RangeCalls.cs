@@ -48,7 +48,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         RunAsync(_ => Leader(range).CloseAsync(), isWrite: false, waitsForLeader: true, timeout, cancellationToken);
 
     /// <summary>Runs a plain write until its outcome is certain, it cannot be repeated, or the time is up.</summary>
-    /// <param name="attempts">What became of the attempts so far.</param>
+    /// <param name="attempts">The outcomes of the attempts so far.</param>
     /// <param name="attempt">Finds its route anew each time, and gives the request the id of the attempts.</param>
     /// <param name="budget">Of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>

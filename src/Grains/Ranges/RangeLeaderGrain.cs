@@ -103,10 +103,10 @@ internal sealed class RangeLeaderGrain(
         Func<IKeyRange, TRequest, ValueTask<TResult>> ask
     )
         where TResult : IFailable<TResult>? =>
-        await FindLeaderAsync() is { } leader ? await ask(leader, request) : TResult.Failed(WhyNoLeader());
+        await FindLeaderAsync() is { } leader ? await ask(leader, request) : TResult.Failed(NoLeaderFailure());
 
     private async Task<RangeLeader> RequireLeaderAsync() =>
-        await FindLeaderAsync() ?? throw new GrainDbException(WhyNoLeader());
+        await FindLeaderAsync() ?? throw new GrainDbException(NoLeaderFailure());
 
     private async Task<RangeLeader?> FindLeaderAsync()
     {
@@ -115,6 +115,6 @@ internal sealed class RangeLeaderGrain(
         return local.Find(_range);
     }
 
-    private Failure WhyNoLeader() =>
+    private Failure NoLeaderFailure() =>
         NotLed.On(_range, node.Name, time.GetElapsedTime(_lost.At) < options.ActionPause * 2 ? _lost.Failure : null);
 }

@@ -52,7 +52,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
         // while it waits for its own placement.
         if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshTimeout, CancellationToken.None))
             descriptor = DescriptorOf(range);
-        return Find(descriptor.Nodes, compatible) ?? throw WhyNoSilo(descriptor);
+        return Find(descriptor.Nodes, compatible) ?? throw NoSiloException(descriptor);
     }
 
     private static string? Pin(GrainId grain)
@@ -76,7 +76,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
             .Select(nodes.Find)
             .FirstOrDefault(silo => silo is not null && compatible.Contains(silo));
 
-    private PlacementUnavailableException WhyNoSilo(RangeDescriptor range) =>
+    private PlacementUnavailableException NoSiloException(RangeDescriptor range) =>
         health.View.FirstToLead(range.Nodes) is { } live
             ? PlacementUnavailableException.Elsewhere(
                 $"the node that was called expects range {range.Id} on node {live}, and cannot send the call there"

@@ -54,10 +54,10 @@ internal sealed class ScanPlan
             && _consistency.Level != ReadLevel.Linearizable
             && _map.Keyspace.Regions is not null
             && await RunAsync(routing, _clock.Now(), reader: null, mayReadEarlier: true)
-                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } near
+                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } fromReplicas
         )
         {
-            return near;
+            return fromReplicas;
         }
 
         if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero || _consistency.Level != ReadLevel.Linearizable)
@@ -85,7 +85,7 @@ internal sealed class ScanPlan
     /// <param name="reader">On whose behalf, where something above the snapshot is uncertain.</param>
     /// <param name="mayReadEarlier">
     /// Whether a later range may name an earlier snapshot, at which the page is then read anew. Readers of one region
-    /// are never equally fresh, and their leaders are far.
+    /// are never equally fresh, and their leaders are remote.
     /// </param>
     private async ValueTask<ScanResult> RunAsync(
         ReadRouting routing,

@@ -134,7 +134,7 @@ internal abstract class SagaActivation(
 
     private async Task<SagaAnswer> BeginAsync(SagaStart start, TimeSpan timeout)
     {
-        if (homes.WhyNotIn(SagaId.RegionOf(Id)) is { } homeless)
+        if (homes.CheckRegion(SagaId.RegionOf(Id)) is { } homeless)
             return SagaAnswer.Failed(homeless);
         var budget = new TimeBudget(time, timeout);
         var (failure, definition) = start.Version is { } version

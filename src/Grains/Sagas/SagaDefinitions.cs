@@ -65,7 +65,7 @@ internal sealed class SagaDefinitions(
         var whyNotNew =
             problems.Count > 0
                 ? Unusable(problems)
-                : await paths.WhyNotStoreAsync(definition, timeout, cancellationToken);
+                : await paths.CheckStorableAsync(definition, timeout, cancellationToken);
         return
             whyNotNew is not null && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
             ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? whyNotNew : absent)
@@ -176,11 +176,11 @@ internal sealed class SagaDefinitions(
         var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, timeout, cancellationToken);
         if (page.Failure is { Code: ErrorCode.RegionUnreachable })
         {
-            var near = await keys.ScanAsync(SystemKeyspaces.Sagas, query, FromReader, timeout, cancellationToken);
+            var fromReader = await keys.ScanAsync(SystemKeyspaces.Sagas, query, FromReader, timeout, cancellationToken);
             var versions = _known
                 .Keys.Where(known => known.Name == name)
                 .Select(known => known.Version)
-                .Concat(near.Items.Select(item => VersionOf(item.Key)))
+                .Concat(fromReader.Items.Select(item => VersionOf(item.Key)))
                 .ToList();
             if (versions.Count > 0)
                 return await FindAsync(name, versions.Max(), timeout, cancellationToken);
@@ -217,10 +217,10 @@ internal sealed class SagaDefinitions(
         if (
             read.Failure is { Code: ErrorCode.RegionUnreachable }
             && await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, FromReader, timeout, cancellationToken)
-                is { Failure: null, Found: true } near
+                is { Failure: null, Found: true } fromReader
         )
         {
-            read = near;
+            read = fromReader;
         }
 
         if (read.Failure is { } failure)

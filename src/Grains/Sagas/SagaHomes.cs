@@ -58,7 +58,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
             : SystemKeyspaces.Sagas;
 
     /// <summary>Returns why no saga can be at home in a region; null if one can, or no region is named.</summary>
-    public Failure? WhyNotIn(string? region) =>
+    public Failure? CheckRegion(string? region) =>
         (region, meta.Current) switch
         {
             (null, _) => null,

@@ -30,7 +30,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
             : [homes.KeyspaceIn(query.Region)];
         if (!SagaCursor.TryParse(query.Cursor, out var place) || place.Part >= Parts * keyspaces.Length)
             return SagaPage.Failed(SagaCursor.Invalid);
-        if ((FindUnknownStatus(query) ?? homes.WhyNotIn(query.Region)) is { } invalid)
+        if ((FindUnknownStatus(query) ?? homes.CheckRegion(query.Region)) is { } invalid)
             return SagaPage.Failed(invalid);
         var (found, examined) = (new List<SagaSummary>(), 0);
         (string? Keyspace, Dictionary<int, ScanResult> Parts) ahead = (null, []);
@@ -65,7 +65,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
                 page = await ScanAsync(keyspace, place, room, timeout, cancellationToken);
             }
 
-            if ((WhyNotListed(page, keyspace) ?? Collect(query, page, found)) is { } failure)
+            if ((CheckPage(page, keyspace) ?? Collect(query, page, found)) is { } failure)
                 return SagaPage.Failed(failure);
             examined += Math.Max(page.Items.Count, 1);
             place = page.ResumeKey is { } resume
@@ -115,7 +115,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
             )
             : null;
 
-    private static Failure? WhyNotListed(ScanResult page, string keyspace) =>
+    private static Failure? CheckPage(ScanResult page, string keyspace) =>
         page.Failure switch
         {
             null => null,

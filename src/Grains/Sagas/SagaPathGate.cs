@@ -33,7 +33,7 @@ internal sealed class SagaPathGate(MetaCache meta)
             );
 
     /// <summary>Returns why a new definition cannot be stored yet; null if it can.</summary>
-    public async Task<Failure?> WhyNotStoreAsync(
+    public async Task<Failure?> CheckStorableAsync(
         SagaDefinition definition,
         TimeSpan timeout,
         CancellationToken cancellationToken

@@ -40,7 +40,7 @@ internal sealed class SagaStore(
 
     public async Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if ((WhyNot(start) ?? homes.WhyNotIn(SagaId.RegionOf(start.Id))) is { } invalid)
+        if ((Validate(start) ?? homes.CheckRegion(SagaId.RegionOf(start.Id))) is { } invalid)
             return SagaAnswer.Failed(invalid);
         var budget = new TimeBudget(time, timeout);
         if (
@@ -98,7 +98,7 @@ internal sealed class SagaStore(
         CancellationToken cancellationToken
     )
     {
-        if (WhyNot(command) is { } invalid)
+        if (Validate(command) is { } invalid)
             return SagaAnswer.Failed(invalid);
         if (!SagaId.IsValid(id))
             return SagaAnswer.Failed(NotFound(id));
@@ -210,7 +210,7 @@ internal sealed class SagaStore(
             $"there is no saga '{(id.Length <= SagaLimits.MaxIdLength ? id : id[..SagaLimits.MaxIdLength])}'"
         );
 
-    private static Failure? WhyNot(SagaStart start)
+    private static Failure? Validate(SagaStart start)
     {
         if (!SagaId.IsValid(start.Id))
             return Invalid($"a saga's id is {SagaId.Rule}");
@@ -219,7 +219,7 @@ internal sealed class SagaStore(
         return CheckDocument(start.Input, "the input", isRequired: true);
     }
 
-    private static Failure? WhyNot(SagaCommand command)
+    private static Failure? Validate(SagaCommand command)
     {
         if (command.Kind == SagaCommandKind.Signal && !SagaDefinition.IsName(command.Target, SagaLimits.MaxNameLength))
             return Invalid($"a signal's name is 1 to {SagaLimits.MaxNameLength} of A-Z a-z 0-9 . _ -");

@@ -27,7 +27,7 @@ internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf
     private readonly Channel<Report> _waiting = Channel.CreateBounded<Report>(MaxWaiting);
 
     /// <summary>
-    /// What one leader found: an intent, or a commit that it decided and that is not carried out everywhere.
+    /// What one leader found: an intent, or a commit that it decided and that is not resolved in all ranges.
     /// </summary>
     /// <param name="Transaction">The transaction.</param>
     /// <param name="Participants">Every range of it, the anchor first.</param>

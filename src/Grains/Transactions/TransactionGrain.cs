@@ -90,7 +90,7 @@ internal sealed class TransactionGrain(CoordinatorContext context, OpenTransacti
             : WriteResult.Failed(Missing);
 
     /// <remarks>
-    /// Off this activation's scheduler: what is decided here goes on to its end whatever becomes of the activation.
+    /// Off this activation's scheduler: the work runs to its end even if the grain is deactivated.
     /// </remarks>
     public async Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout)
     {

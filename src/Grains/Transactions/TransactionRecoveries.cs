@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be carried out
+/// Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be resolved
 /// wait for their participants beside that.
 /// </summary>
 internal sealed class TransactionRecoveries(

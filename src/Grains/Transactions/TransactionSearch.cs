@@ -13,7 +13,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// What became of a transaction, by its id alone: its coordinator knows, while it is there; else the range that
+/// The outcome of a transaction, by its id alone: its coordinator knows, while it is there; else the range that
 /// committed it, or one that was told of the decision. The search rules out a commit only when every range
 /// was asked and nothing can be decided any more: after the deadline, while ranges still remember; or, where the
 /// coordinator is lost, once every range was made to take nothing of the transaction any more
@@ -90,7 +90,7 @@ internal sealed class TransactionSearch(
     }
 
     /// <summary>
-    /// What became of one whose client uses it, and whose coordinator is lost: an activation answered that it did not
+    /// The outcome of one whose client uses it, and whose coordinator is lost: an activation answered that it did not
     /// begin the transaction, or only a silent node may have it. It is given up at once, whatever its age, and a
     /// coordinator that returns cannot commit it. What stands prepared is being decided, and is waited for.
     /// </summary>
@@ -148,7 +148,7 @@ internal sealed class TransactionSearch(
         return false;
     }
 
-    /// <summary>What became of it, as the ranges know.</summary>
+    /// <summary>The transaction's outcome, as the ranges know it.</summary>
     public async Task<TransactionView?> FindDecisionAsync(
         TransactionId transaction,
         string? apiKeyId,

@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>
 /// Transactions as this node offers them. An interactive one lives in a grain on the node that began it; one that came
-/// whole is run here (<see cref="OneRequestRuns"/>). What became of one whose node is gone is found by its id
+/// whole is run here (<see cref="OneRequestRuns"/>). The outcome of one whose node is gone is found by its id
 /// (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionStore(
@@ -446,7 +446,7 @@ internal sealed class TransactionStore(
         }
     }
 
-    /// <summary>Rolls back a transaction that begins after all, although nobody knows its id.</summary>
+    /// <summary>Rolls back a transaction that begins after all, although no caller has its id.</summary>
     private async Task DiscardAsync(TransactionId transaction, Task<TransactionBegun> beginning)
     {
         if ((await beginning).Failure is null)

@@ -101,7 +101,7 @@ public interface IKeyRange
     ValueTask<Failure?> RefreshAsync(RangeRefresh request);
 }
 
-/// <summary>The virtual owner of a key range, addressed by its <see cref="RangeId"/>.</summary>
+/// <summary>Forwards calls to the leader of a key range. Addressed by the <see cref="RangeId"/>.</summary>
 [Alias("graindb.key-range")]
 public interface IKeyRangeGrain : IGrainWithIntegerKey, IKeyRange
 {
@@ -113,7 +113,7 @@ public interface IKeyRangeGrain : IGrainWithIntegerKey, IKeyRange
     [Alias("transfer-leader")]
     Task TransferLeaderAsync(string node);
 
-    /// <summary>If the range has no leader, asks a node to campaign; returns when one does.</summary>
+    /// <summary>If the range has no leader, asks a node to campaign; does not wait for the election.</summary>
     [Alias("wake"), ResponseTimeout("00:00:10")]
     Task WakeAsync();
 

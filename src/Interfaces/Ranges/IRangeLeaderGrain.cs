@@ -21,7 +21,7 @@ public interface IRangeLeaderGrain : IGrainWithStringKey, IKeyRange
     /// </summary>
     /// <param name="heir">The next leader: the node of a voter.</param>
     /// <exception cref="Errors.GrainDbException">
-    /// The heir did not catch up within ten seconds; this node still leads.
+    /// The transferee did not catch up within ten seconds; this node still leads.
     /// </exception>
     [Alias("hand-over"), ResponseTimeout("00:00:15")]
     Task HandOverAsync(string heir);

@@ -58,10 +58,10 @@ public sealed record RangeConfiguration(
             : $"[{string.Join<ReplicaDescriptor>(", ", Voters)}]";
 }
 
-/// <summary>A candidate for leadership: one activation on a node.</summary>
+/// <summary>A candidate for leadership: one campaign of a node.</summary>
 /// <param name="Node">The node's stable name.</param>
 /// <param name="Nonce">
-/// Random for each activation, so that replicas tell a restarted or second activation from the first.
+/// Random for each campaign, so that replicas tell a later campaign of the same node from the first.
 /// </param>
 [GenerateSerializer, Immutable, Alias("graindb.candidate")]
 public sealed record Candidate([property: Id(0)] string Node, [property: Id(1)] Guid Nonce)

@@ -184,7 +184,7 @@ public readonly record struct Resolution(
     public static readonly Timestamp Fence = new(1);
 
     /// <summary>
-    /// In place of a commit timestamp, for the anchor: every other participant has durably carried out the commit, so
+    /// In place of a commit timestamp, for the anchor: every other participant has durably resolved the commit, so
     /// none will ask for it again.
     /// </summary>
     public static readonly Timestamp Settled = new(2);

@@ -94,7 +94,7 @@ internal sealed partial class HttpsCertificate
                 if (Read() is var found && found != _loaded)
                 {
                     var next = Parse(found);
-                    if (WhyOutOfDate(next.TargetCertificate) is { } why)
+                    if (CheckValidity(next.TargetCertificate) is { } why)
                         throw new CryptographicException($"the certificate {why}");
                     (_current, _loaded) = (next, found);
                     var end = _current.TargetCertificate.NotAfter.ToUniversalTime();
@@ -117,7 +117,7 @@ internal sealed partial class HttpsCertificate
 
     private void TellWrongDates(ILogger logger)
     {
-        var why = WhyOutOfDate(_current.TargetCertificate);
+        var why = CheckValidity(_current.TargetCertificate);
         if (why is not null && why != _toldDates)
             OutOfDate(logger, _certificatePath, why);
         _toldDates = why;
@@ -125,7 +125,7 @@ internal sealed partial class HttpsCertificate
         // Only a warning: a chain can have an expired cross-certificate that clients skip.
         var issuer = _current
             .IntermediateCertificates.Select(each =>
-                WhyOutOfDate(each) is { } reason ? $"{each.Subject} {reason}" : null
+                CheckValidity(each) is { } reason ? $"{each.Subject} {reason}" : null
             )
             .FirstOrDefault(reason => reason is not null);
         if (issuer is not null && issuer != _toldIssuer)
@@ -133,7 +133,7 @@ internal sealed partial class HttpsCertificate
         _toldIssuer = issuer;
     }
 
-    private string? WhyOutOfDate(X509Certificate2 certificate)
+    private string? CheckValidity(X509Certificate2 certificate)
     {
         var now = _time.GetUtcNow().UtcDateTime;
         var (start, end) = (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());

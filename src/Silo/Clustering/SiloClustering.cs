@@ -93,13 +93,13 @@ public static class SiloClustering
 
     private static void AddDirectory(ISiloBuilder silo)
     {
-        // With the default directory the death of one silo deactivates healthy ranges on the others; this one does not.
+        // With the default directory the death of one silo deactivates healthy grains on the others; this one does not.
 #pragma warning disable ORLEANSEXP003
         silo.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
 
-        // This lease would delay the ranges of a crashed silo, to make second activations less likely. Epochs make
-        // those harmless, so there is no need to wait.
+        // This lease would delay the grains of a crashed silo, to make second activations less likely. Those are
+        // harmless, so there is no need to wait.
         silo.Configure<GrainDirectoryOptions>(options =>
             (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize)
         );

@@ -56,7 +56,7 @@ internal sealed class Enrolment(
         if (known is not null && known.End > time.GetUtcNow())
             return known;
         if (options.TokenFile is null || (options.Join.Count == 0 && known is null))
-            throw new StartRefusedException(WhyNot(options, known));
+            throw new StartRefusedException(RefusalReason(options, known));
         while (true)
         {
             var (certificate, problem) = await TryJoinAsync(known is null ? null : directory.Authority, stopping);
@@ -71,7 +71,7 @@ internal sealed class Enrolment(
     }
 
     /// <summary>What a node needs that has no valid certificate and cannot ask for one.</summary>
-    public static string WhyNot(SingleNodeOptions options, NodeCertificate? ended)
+    public static string RefusalReason(SingleNodeOptions options, NodeCertificate? ended)
     {
         var join = $"{Settings.Join.Option} and {Settings.TokenFile.Option}";
         return ended is not null
@@ -208,11 +208,11 @@ internal sealed class Enrolment(
             );
         using var anybody = ClusterClient.Unchecked();
         var region = ownAuthority is null ? options.GivenRegion : directory.Origin?.Region;
-        var near = (directory.Addresses ?? [])
+        var inRegion = (directory.Addresses ?? [])
             .Where(entry => entry.Region is null || entry.Region == region)
             .Select(entry => entry.Address);
         var addresses = options
-            .Join.Union(near, StringComparer.Ordinal)
+            .Join.Union(inRegion, StringComparer.Ordinal)
             .Where(address => address != self.Address)
             .ToList();
         var answers = await Task.WhenAll(

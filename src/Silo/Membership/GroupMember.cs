@@ -146,7 +146,7 @@ internal sealed class GroupMember : IAsyncDisposable
             && !Founding.IsPrepared(options.DataDirectory)
             && (options.Join.Count == 0 || options.TokenFile is null)
         )
-            throw new StartRefusedException(Enrolment.WhyNot(options, null));
+            throw new StartRefusedException(Enrolment.RefusalReason(options, null));
         directory.Files.CreateDirectory(options.NodeDirectory);
         directory.Create();
         var isNew = !Founding.HasData(options.NodeDirectory);

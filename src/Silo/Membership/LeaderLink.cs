@@ -125,7 +125,7 @@ internal sealed class LeaderLink(
         {
             foreach (
                 var (by, address) in addresses
-                    .Near.Select(entry => (client, entry.Address))
+                    .InRegion.Select(entry => (client, entry.Address))
                     .Concat(seeds.Select(seed => (addresses.BoundAt(seed).Count > 0 ? anyNode : client, seed)))
                     .Where(way => !asking.ContainsKey(way))
             )

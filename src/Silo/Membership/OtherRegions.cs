@@ -35,7 +35,7 @@ internal sealed class OtherRegions(
     /// <summary>The last exchange with each address. Only ticks use it.</summary>
     private Dictionary<string, (Task<long?> Digest, long Began)> _exchanges = [];
 
-    private volatile NodeAddress[] _far = [];
+    private volatile NodeAddress[] _remote = [];
     private volatile FrozenDictionary<string, string> _nodes = FrozenDictionary<string, string>.Empty;
     private Func<Stream, Task>? _listener;
 
@@ -60,18 +60,19 @@ internal sealed class OtherRegions(
     /// <param name="ending">The process ends.</param>
     public void Tick(Func<string, bool> isStranger, CancellationToken ending)
     {
-        NodeAddress[] far =
+        NodeAddress[] remote =
         [
             .. addresses.Entries.Where(entry => addresses.IsRemote(entry.Region) && !isStranger(entry.Node)),
         ];
-        if (!far.SequenceEqual(_far))
-            (_far, _nodes) = (
-                far,
-                far.ToFrozenDictionary(entry => entry.Node, entry => entry.Region!, StringComparer.Ordinal)
+        if (!remote.SequenceEqual(_remote))
+            (_remote, _nodes) = (
+                remote,
+                remote.ToFrozenDictionary(entry => entry.Node, entry => entry.Region!, StringComparer.Ordinal)
             );
-        if (far.Length == 0)
+        if (remote.Length == 0)
             return;
-        _exchanges = far.Select(entry => entry.Address)
+        _exchanges = remote
+            .Select(entry => entry.Address)
             .Union(seeds, StringComparer.Ordinal)
             .ToDictionary(
                 address => address,
@@ -90,7 +91,8 @@ internal sealed class OtherRegions(
     public async Task<CertificateAnswer> AdmitAsync(CertificateOrder order)
     {
         var verdict = Verdict.BadToken;
-        var asked = _far.Shuffle()
+        var asked = _remote
+            .Shuffle()
             .DistinctBy(entry => entry.Region, StringComparer.Ordinal)
             .Select(async entry =>
                 (

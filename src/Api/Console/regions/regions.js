@@ -19,7 +19,7 @@ export const regionsPage = parameters =>
     loaded(watchRegions(), regions => {
         if (regions.length === 1) return onlyRegion(regions[0]);
         const ranges = watchRanges().value;
-        // Operations need the meta range, as a failover does. Ranges are also known without it.
+        // Operations need the catalog, as a failover does. Ranges are also known without it.
         const catalog = watchOperations();
         const { tone, sentence } = verdictOf(regions);
         return [

@@ -347,9 +347,9 @@ public sealed class WriteCoordination
     {
         var hint = new Hint(_replica.Partition, target, state.Key, state.State, epoch);
         var region = _configuration.RegionOf(target.Node);
-        var isNear = region == _configuration.RegionOf(_node);
+        var isInRegion = region == _configuration.RegionOf(_node);
         foreach (
-            var node in isNear || (_sloppy && _counted.Contains(target.Id))
+            var node in isInRegion || (_sloppy && _counted.Contains(target.Id))
                 ? _configuration.Within(region).Fallbacks
                 : []
         )
@@ -367,7 +367,7 @@ public sealed class WriteCoordination
             }
         }
 
-        if (isNear)
+        if (isInRegion)
             await _transport.StoreHintAsync(_node, hint);
         else
             _transport.NoteMissed(_replica.Partition, target);

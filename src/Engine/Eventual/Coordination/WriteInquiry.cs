@@ -29,12 +29,12 @@ internal sealed class WriteInquiry(
     /// </summary>
     /// <param name="idempotency">The request.</param>
     /// <param name="among">The replicas to ask: at level local those of this region.</param>
-    /// <param name="patience">How long to wait for answers.</param>
+    /// <param name="timeout">How long to wait for answers.</param>
     /// <returns>Null if the answer is known, otherwise the reason why not.</returns>
     public async Task<Failure?> AskForRequestAsync(
         IdempotencyStamp idempotency,
         PartitionConfiguration among,
-        TimeSpan patience
+        TimeSpan timeout
     )
     {
         var asked = _others.FindAll(other => among.Contains(other.Id));
@@ -50,7 +50,7 @@ internal sealed class WriteInquiry(
                     }
                 ),
             answer => answer?.Result is not null,
-            patience
+            timeout
         );
         if (answers.Find(answer => answer?.Result is not null)?.Result is { } known)
         {
@@ -76,15 +76,15 @@ internal sealed class WriteInquiry(
     /// come from there.
     /// </summary>
     /// <param name="write">The removal.</param>
-    /// <param name="patience">How long to wait for answers.</param>
+    /// <param name="timeout">How long to wait for answers.</param>
     /// <returns>Null if the removal can be carried out, otherwise the reason why it might have no effect.</returns>
-    public async Task<Failure?> CatchUpAsync(EventualWrite write, TimeSpan patience)
+    public async Task<Failure?> CatchUpAsync(EventualWrite write, TimeSpan timeout)
     {
         var fetched = await AskAllAsync(
             _others,
             other => FetchAsync(other, write.Key),
             _ => !replica.LacksWhatGoes(write),
-            patience
+            timeout
         );
         return
             !replica.LacksWhatGoes(write)
@@ -122,14 +122,14 @@ internal sealed class WriteInquiry(
         List<ReplicaDescriptor> asked,
         Func<ReplicaDescriptor, Task<T>> ask,
         Func<T, bool> isEnough,
-        TimeSpan patience
+        TimeSpan timeout
     )
     {
         List<Task<T>> waiting = [.. asked.Select(ask)];
         Ended = Task.WhenAll([Ended, .. waiting]);
         List<T> answers = [];
         using var enough = new CancellationTokenSource();
-        var deadline = Task.Delay(patience, time, enough.Token);
+        var deadline = Task.Delay(timeout, time, enough.Token);
         while (waiting.Count > 0)
         {
             var first = await Task.WhenAny([.. waiting, deadline]);

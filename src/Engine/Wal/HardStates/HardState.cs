@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Wal;
 /// <param name="PromisedNode">
 /// The node of the candidate that got the promise; empty before the first promise. At most 255 bytes of UTF-8.
 /// </param>
-/// <param name="PromisedNonce">The candidate's nonce. It distinguishes several activations on the same node.</param>
+/// <param name="PromisedNonce">The candidate's nonce. It distinguishes several campaigns of the same node.</param>
 /// <param name="ReplicaState">Member, recovering or broken, in the owner's numbering.</param>
 /// <param name="Extension">The owner's own data, at most <see cref="HardStateFile.MaxExtensionBytes"/> bytes.</param>
 public sealed record HardState(

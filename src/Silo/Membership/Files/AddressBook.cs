@@ -34,7 +34,7 @@ internal sealed class AddressBook
     public long Digest => _entries.Aggregate(0L, (digest, entry) => unchecked((digest * 1_000_003) + entry.Stamp));
 
     /// <summary>The nodes of this node's group.</summary>
-    public IEnumerable<NodeAddress> Near => _entries.Where(entry => !IsRemote(entry.Region));
+    public IEnumerable<NodeAddress> InRegion => _entries.Where(entry => !IsRemote(entry.Region));
 
     /// <summary>Whether a node that names this region belongs to another group.</summary>
     public bool IsRemote(string? region) => region is not null && _region is not null && region != _region;

@@ -38,7 +38,7 @@ internal sealed class GroupLeader(
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _turn = new(1, 1);
-    private readonly Lock _gate = new(); // guards the roll and the two fields after it
+    private readonly Lock _gate = new(); // guards the members' liveness and the two fields after it
     private readonly MemberLiveness _liveness = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (string Silo, long Since)? _writer;
@@ -47,7 +47,7 @@ internal sealed class GroupLeader(
     private volatile IReadOnlyList<CatalogNode> _nodes = [];
     private Timestamp _version;
     private long _ticked = time.GetTimestamp();
-    private Task _burying = Task.CompletedTask;
+    private Task _declaringDead = Task.CompletedTask;
     private Task _changingVoters = Task.CompletedTask;
     private Task _notingRemovals = Task.CompletedTask;
 
@@ -58,7 +58,7 @@ internal sealed class GroupLeader(
         _record is { } record ? [.. (record.Removals ?? []).Where(removal => removal.IsShutOut)] : null;
 
     /// <summary>
-    /// Lets the time of the roll pass, buries silent silos, and changes the voters. Does not wait for either.
+    /// Advances the liveness timers, declares silent silos dead, and changes the voters. Waits for none of it.
     /// </summary>
     /// <param name="stateOf">A node's state in the database; null if this node does not know it.</param>
     public void Tick(Func<string, NodeState?> stateOf)
@@ -69,8 +69,8 @@ internal sealed class GroupLeader(
             return;
         lock (_gate)
             _liveness.Advance(passed < Hold ? passed : Hold); // more means that this process stood still
-        if (_burying.IsCompleted)
-            _burying = LoggedAsync(DeclareSilentDeadAsync());
+        if (_declaringDead.IsCompleted)
+            _declaringDead = LoggedAsync(DeclareSilentDeadAsync());
         if (_changingVoters.IsCompleted && _record is not null)
             _changingVoters = LoggedAsync(ChangeVotersAsync(stateOf));
     }
@@ -286,7 +286,7 @@ internal sealed class GroupLeader(
                 return;
         }
 
-        var buried = await DecideAsync(record =>
+        var declaredDead = await DecideAsync(record =>
             _liveness.DeclareSilentDead(record.Table, time.GetUtcNow().UtcDateTime) is { } table
                 ? (
                     table.Silos.Where(row => record.Table.Find(row.Silo)!.Status != row.Status).ToList(),
@@ -297,7 +297,7 @@ internal sealed class GroupLeader(
                 )
                 : ([], null)
         );
-        foreach (var row in buried ?? [])
+        foreach (var row in declaredDead ?? [])
             MembershipLog.DeclaredDead(logger, row.SiloName, row.Silo);
     }
 

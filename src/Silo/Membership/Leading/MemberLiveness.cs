@@ -16,7 +16,7 @@ namespace GrainDb.Silo.Membership.Leading;
 /// </summary>
 internal sealed class MemberLiveness
 {
-    /// <summary>A running node greets three times within this time.</summary>
+    /// <summary>A running node sends three heartbeats within this time.</summary>
     public static readonly TimeSpan Recently = GroupVoters.HeardWithin;
 
     /// <summary>
@@ -108,7 +108,7 @@ internal sealed class MemberLiveness
             $"node {by.Node} at {by.Address} is already running; each node needs a name of its own (--node)"
         );
 
-    /// <summary>Gives a starting silo its row, and buries the older rows of its name.</summary>
+    /// <summary>Gives a starting silo its row, and declares the older rows of its name dead.</summary>
     /// <returns>The verdict, and the new table if it changes.</returns>
     public (Verdict Verdict, MembershipTableContent? Table) Enter(
         MembershipTableContent table,
@@ -170,7 +170,7 @@ internal sealed class MemberLiveness
     }
 
     /// <summary>
-    /// Declares silos dead that are silent for too long, or whose node now greets without them. Null if there is none.
+    /// Declares silos dead that are silent for too long, or whose node's heartbeat omits them. Null if there is none.
     /// </summary>
     public MembershipTableContent? DeclareSilentDead(MembershipTableContent table, DateTime now)
     {
