@@ -104,7 +104,8 @@ internal static class ErrorTable
             409,
             "Too few other nodes",
             "The other nodes cannot hold every replica that this one holds. "
-                + "Add a node, activate one, or lower the replication factor of the keyspaces that the detail names."
+                + "Add a node, activate one, or lower the replication factor of the keyspaces that the detail names. "
+                + "In a recovery: a node that counts as lost answers."
         ),
         NotApplied(
             ErrorCode.PlanNotFound,

@@ -62,8 +62,8 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
             stranded.Range.End is { } end ? Base64Url.EncodeToString(end) : null,
             [.. stranded.Lost.Select(voter => voter.Node)],
             stranded.Source?.Replica.Node,
-            stranded.Content?.Keys ?? 0,
-            stranded.Content?.UpTo is { IsZero: false } last ? Rfc3339.Format(last) : null
+            stranded.Source is null ? 0 : stranded.Content?.Keys,
+            (stranded.Content?.UpTo ?? stranded.Source?.Last) is { IsZero: false } last ? Rfc3339.Format(last) : null
         );
 
     private async Task<RecoveryPreviewView> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)

@@ -37,7 +37,7 @@ internal sealed record StrandedRangeView(
     [property: Description("The routing key after it; null for the last range.")] string? End64,
     [property: Description("The nodes of its lost voters.")] IReadOnlyList<string> Lost,
     [property: Description("The node of the newest replica that remains.")] string? Source,
-    long Keys,
+    [property: Description("Null if the preview had no time to count them.")] long? Keys,
     [property: Description("Later writes are lost. RFC 3339; null if the source has no record.")] string? LastRecordAt
 );
 

@@ -16,10 +16,10 @@ internal interface ICatalog
     TimeSpan Age { get; }
 
     /// <summary>Why no refresh can succeed while this node's region is cut off; null if one may.</summary>
-    Failure? WhyCutOff { get; }
+    Failure? CutOffFailure { get; }
 
     /// <summary>Which voters the catalog lacks for a majority; null if none is known to.</summary>
-    string? WhyNoMajority { get; }
+    string? MissingVoters { get; }
 
     /// <summary>The catalog's own range is known even without a view.</summary>
     RangeDescriptor? Find(RangeId range);

@@ -58,7 +58,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
         return meta.Current?.FindActive(name) is { } map ? map
             : isNew ? null
             : throw new GrainDbException(
-                meta.WhyCutOff
+                meta.CutOffFailure
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"this node does not know keyspace '{name}' and cannot look it up, "
@@ -117,7 +117,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
             catch (GrainDbException exception)
                 when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
             {
-                failed = meta.WhyNoMajority is { } loss
+                failed = meta.MissingVoters is { } loss
                     ? new(exception.Failure with { Detail = $"{exception.Failure.Detail}; {loss}" })
                     : exception;
             }

@@ -19,6 +19,9 @@ internal sealed record ControlOptions
     /// <summary>How long no leader hands over to a node that has returned, and is busy with its start.</summary>
     public TimeSpan SettlingTime { get; init; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>For so long after its start a node expects that others have taken its ranges.</summary>
+    public TimeSpan StartTime { get; init; } = TimeSpan.FromSeconds(15);
+
     /// <summary>How often each supervisor gets a tick.</summary>
     public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 

@@ -1,6 +1,6 @@
 namespace GrainDb.Engine.Control;
 
-/// <summary>Why a node campaigns. The names appear in logs, and travel between nodes.</summary>
+/// <summary>Why a node campaigns. The names appear in logs 1302 and 1304, and travel between nodes.</summary>
 internal enum ElectionReason
 {
     /// <summary>A request found no leader.</summary>

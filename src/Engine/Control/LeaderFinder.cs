@@ -24,14 +24,16 @@ internal sealed class LeaderFinder
     private readonly ILeaderHost _host;
     private readonly ControlOptions _options;
     private readonly TimeProvider _time;
+    private readonly long _started;
 
     public LeaderFinder(INodes nodes, ILeaderHost host, ControlOptions options, TimeProvider time)
     {
         (_nodes, _host, _options, _time) = (nodes, host, options, time);
+        _started = time.GetTimestamp();
         _locator = new LeaderLocator(nodes.Self, _reports, options);
     }
 
-    private TimeSpan Now => _time.GetElapsedTime(0);
+    private TimeSpan Now => _time.GetElapsedTime(_started);
 
     /// <summary>
     /// The node to ask first; null if only a search can tell. Takes no lock if the own replica knows.
@@ -90,7 +92,7 @@ internal sealed class LeaderFinder
     /// <summary>
     /// The refusal for a range that has no majority in the regions which this node reaches; otherwise null.
     /// </summary>
-    public Failure? WhyCutOff(RangeDescriptor range) =>
+    public Failure? CheckReachable(RangeDescriptor range) =>
         _nodes.FindCutOff(range) is { } region
             ? Failure.NotApplied(
                 ErrorCode.RegionUnreachable,
@@ -105,7 +107,7 @@ internal sealed class LeaderFinder
     /// Which voters a range lacks for a majority; null if none is known to. It waits for no report, but asks for new
     /// ones, so a later call may know more.
     /// </summary>
-    public string? WhyNoMajority(RangeDescriptor range, bool isNew) => LostMajority.Explain(range, isNew, FactsOf);
+    public string? FindMissingVoters(RangeDescriptor range, bool isNew) => LostMajority.Explain(range, isNew, FactsOf);
 
     /// <inheritdoc cref="LeaderLocator.ForgetAll"/>
     public void ForgetAll(Func<RangeId, bool> isGone)
@@ -172,10 +174,6 @@ internal sealed class LeaderFinder
                 }
             }
         }
-        catch (Exception exception) when (exception is ObjectDisposedException || OutOfMemory.IsCause(exception))
-        {
-            search.Answer.TrySetResult(null);
-        }
         finally
         {
             // After a failure the next caller must begin a new search.
@@ -184,6 +182,8 @@ internal sealed class LeaderFinder
                 if (_searches.GetValueOrDefault(range) == search && _searches.Remove(range))
                     _locator.Forget(range);
             }
+
+            search.Answer.TrySetResult(null);
         }
     }
 
@@ -209,11 +209,15 @@ internal sealed class LeaderFinder
             if (_searches.GetValueOrDefault(range) != search)
                 return;
             _locator.EndCampaign(range, ask.Node, hasWon, Now);
-            if (hasWon)
-                return;
-            search.Loser = asking.IsCompletedSuccessfully ? ask.Node : null;
         }
 
+        if (hasWon)
+            return;
+
+        // It may have lost to a leader that the reports are about to name.
+        await Task.Delay(_options.ReportWait, _time);
+        lock (_gate)
+            search.Loser = asking.IsCompletedSuccessfully ? ask.Node : null;
         search.Answer.TrySetResult(search.Loser);
     }
 
@@ -236,7 +240,7 @@ internal sealed class LeaderFinder
     private sealed class Running
     {
         /// <summary>
-        /// Ends with the search or its first lost campaign. Waiting longer could cost a write its outcome.
+        /// Ends with the search or soon after a lost campaign. Waiting longer could cost a write its outcome.
         /// </summary>
         public TaskCompletionSource<string?> Answer { get; } = new();
 

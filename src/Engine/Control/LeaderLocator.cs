@@ -7,7 +7,8 @@ namespace GrainDb.Engine.Control;
 /// <summary>
 /// Decides which node a request asks, if this node's replica names no leader: the one that the last search found, or
 /// else the first of the range's order. If that node refuses or is silent, a search reads the nodes' reports, and asks
-/// one node after the other to campaign. A wrong answer costs one attempt. Not thread-safe.
+/// one node after the other to campaign. A wrong answer costs one attempt. Times count from the start of the node. Not
+/// thread-safe.
 /// </summary>
 internal sealed class LeaderLocator(string self, RecentReports reports, ControlOptions options)
 {
@@ -34,11 +35,11 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     /// <summary>Begins a search, or keeps the one that runs alive.</summary>
     public void Need(RangeDescriptor range, LeaderNeed need, TimeSpan now)
     {
-        if (need.Refusing == FoundSince(range.Id, TimeSpan.MinValue))
-            _found.Remove(range.Id);
+        var hasEnded = need.Refusing == FoundSince(range.Id, TimeSpan.MinValue) && _found.Remove(range.Id);
         if (!_searches.TryGetValue(range.Id, out var search))
             _searches[range.Id] = search = new Search(need.Reason, now) { Range = range };
         (search.Range, search.NeededAt, search.Silent) = (range, now, need.Silent ?? search.Silent);
+        search.MayBeHandedOver |= hasEnded;
         search.HasRequest |= need.Reason == ElectionReason.Request;
     }
 
@@ -48,13 +49,8 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
         var search = _searches[range];
         var (reported, isElecting) = ReadReports(search, health, now);
 
-        // The replica may not have heard yet that its leader has ended. A request finds that out, and a demand does
-        // not.
-        var followed =
-            search.HasRequest && hint.Serving is { } serving && serving != self && health[serving].IsUp
-                ? serving
-                : null;
-        var leader = leadsHere ? self : search.Winner ?? followed ?? reported;
+        var followed = hint.Serving is { } serving && serving != self && health[serving].IsUp ? serving : null;
+        var leader = leadsHere ? self : search.Winner ?? (search.HasRequest ? followed : null) ?? reported;
         if (leader is not null || now - search.NeededAt > options.SearchTime)
         {
             Forget(range);
@@ -63,13 +59,35 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             return new LocatorEffect.End(leader);
         }
 
+        // The replica may not have heard yet that its leader has ended. A request finds that out, and a demand asks.
+        if (followed is not null && search.Asked is null)
+            return Ask(search, followed, now);
+        search.AsksAll |=
+            search.LostAt is not null
+            || now - search.Since > options.ColdTurn
+            || !search.Range.Nodes.Any(node => health[node].IsUp);
+        return FindNext(search, isElecting, hint, health, now);
+    }
+
+    private static LocatorEffect.AskToCampaign Ask(Search search, string node, TimeSpan now)
+    {
+        (search.Asked, search.AskedAt[node], search.LostAt) = (node, now, null);
+        return new(node, search.Reason);
+    }
+
+    private LocatorEffect FindNext(Search search, bool isElecting, LeaderHint hint, HealthView health, TimeSpan now)
+    {
         // Most searches are for an idle range. Its first node wins at once, and that costs no reports.
         var (age, silent) = (now - search.Since, search.Silent ?? hint.Leader);
         var pause = age < options.SearchTime ? options.SearchPause : options.ActionPause;
         var candidate = NextCandidate(search, silent, health);
         var expectsLeader =
-            (silent is not null && health[silent].IsUp) || search.Range.Nodes.Any(node => health[node].IsSuspected);
-        var readsFirst = expectsLeader || (candidate is not null && health[candidate].IsSettling);
+            search.MayBeHandedOver
+            || (silent is not null && health[silent].IsUp)
+            || search.Range.Nodes.Any(node => health[node].IsSuspected);
+        var hasReturned =
+            candidate == self ? now < options.StartTime : candidate is not null && health[candidate].IsSettling;
+        var readsFirst = search.Asked is null && (expectsLeader || hasReturned);
         if (
             (readsFirst || search.LostAt is not null || age >= options.SearchPause)
             && NodesOf(search, health).FirstOrDefault(node => reports.TryRequest(node, pause, now)) is { } asked
@@ -90,8 +108,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             || !IsTurnOver(search, candidate, pause, health, now)
         )
             return new LocatorEffect.Wait(pause / (age < options.LeaderWait ? 10 : 4));
-        (search.Asked, search.AskedAt[candidate], search.LostAt) = (candidate, now, null);
-        return new LocatorEffect.AskToCampaign(candidate, search.Reason);
+        return Ask(search, candidate, now);
     }
 
     /// <summary>Answers <see cref="LocatorEffect.AskToCampaign"/>, while its search runs.</summary>
@@ -122,7 +139,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     /// Only the catalog's leader could tell that the catalog has moved, so any node may be that leader.
     /// </summary>
     private static IEnumerable<string> NodesOf(Search search, HealthView health) =>
-        search.Range.Id == RangeId.Meta ? health.Up : health.Rank(search.Range.Nodes);
+        search.Range.Id == RangeId.Meta && search.AsksAll ? health.Up : health.Rank(search.Range.Nodes);
 
     /// <summary>The leader with the newest epoch, and whether a node campaigns. A candidate has no epoch yet.</summary>
     private (string? Leader, bool IsElecting) ReadReports(Search search, HealthView health, TimeSpan now)
@@ -171,6 +188,14 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
         public TimeSpan NeededAt { get; set; }
 
         public bool HasRequest { get; set; }
+
+        /// <summary>
+        /// The last known leader has refused. In 0.2.0 it would campaign against its transferee, if asked.
+        /// </summary>
+        public bool MayBeHandedOver { get; set; }
+
+        /// <summary>The range's own nodes have not helped.</summary>
+        public bool AsksAll { get; set; }
 
         public string? Silent { get; set; }
 

@@ -7,6 +7,9 @@ namespace GrainDb.Engine.Control;
 /// <param name="self">The node that judges.</param>
 /// <param name="options">Its times.</param>
 /// <param name="lostAfter">How long a member is dead before it is lost.</param>
+/// <remarks>
+/// The membership says who is dead: <c>MemberLiveness</c> and <c>SiloClustering</c> in <c>src/Silo</c>.
+/// </remarks>
 internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan lostAfter)
 {
     /// <summary>A driver that runs out of memory may never report the end of a ping.</summary>

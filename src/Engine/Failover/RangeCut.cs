@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Failover;
 
@@ -177,7 +178,8 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
             [
                 .. state
                     .Commits.Capture()
-                    .Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero }),
+                    .Select(commit => commit.Commit <= UpTo ? commit : commit with { Commit = Timestamp.Zero })
+                    .Select(KeepLonger),
             ],
             [.. state.EarlierResults.Capture().Where(result => result.Version <= UpTo)],
             state.Idempotency.Capture().Where(result => result.Version <= UpTo),
@@ -190,4 +192,13 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
             }
         );
     }
+
+    /// <summary>Another recovered range may have lost the end of a settled commit, and will ask for it again.</summary>
+    private OutcomeMemory.Entry KeepLonger(OutcomeMemory.Entry commit) =>
+        IsWhole
+            ? commit with
+            {
+                Until = Timestamp.Later(commit.Until, BeginsAt.Add(TransactionLimits.RetryWindow)),
+            }
+            : commit;
 }

@@ -34,8 +34,8 @@ internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime ti
 
     public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
     {
-        if (snapshot.RunningJob is { } running && WhyDead(running) is not null)
-            return [Step(stopping => FailAsync(snapshot, running, stopping))];
+        if (snapshot.RunningJob is { } running && CheckAlive(running) is not null)
+            return [Step(stopping => FailAsync(running, stopping))];
         if (snapshot.Abandoned.Count > 0)
             return [Write(snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)))];
         return snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any()
@@ -55,17 +55,25 @@ internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime ti
     private JobStep Step(Func<CancellationToken, Task> run) =>
         new("rows", run, why => BackupLog.NotCleanedUp(logger, why));
 
-    private async Task FailAsync(MetaSnapshot snapshot, BackupJobRow row, CancellationToken stopping)
+    private async Task FailAsync(BackupJobRow row, CancellationToken stopping)
     {
         await nodes.RefreshMembershipAsync(stopping); // its node may have started a moment ago
-        if (WhyDead(row) is not { } why)
+        if (CheckAlive(row) is not { } why)
             return;
         var failed = row.Job with { State = BackupJobState.Failed, Error = why, EndedAt = time.GetUtcNow() };
-        if (await meta.TryWriteAsync(snapshot, [Put(row with { Job = failed })], stopping))
+        if (
+            await meta.UpdateAsync(
+                now =>
+                    now.RunningJob is { } still && (still.Job.Id, still.RenewedAt) == (row.Job.Id, row.RenewedAt)
+                        ? [Put(still with { Job = failed })]
+                        : [],
+                stopping
+            )
+        )
             BackupLog.Failed(logger, null, row.Job.Kind, row.Job.Backup, why);
     }
 
-    private string? WhyDead(BackupJobRow row) =>
+    private string? CheckAlive(BackupJobRow row) =>
         !nodes.IsUp(row.Job.Node) || nodes.Health[row.Job.Node].Instance != row.Silo
             ? $"node {row.Job.Node} stopped before the job was done"
         : time.GetUtcNow() - row.RenewedAt > MaxSilence

@@ -48,7 +48,7 @@ internal sealed class MajorityCheck(
             await Task.Delay(Pause, time, cancellationToken).Quietly();
             if (budget.Value.IsOver || cancellationToken.IsCancellationRequested)
                 throw new GrainDbException(
-                    finder.WhyCutOff(range) ?? Failure.NotApplied(ErrorCode.Unavailable, $"{refusal}: {loss}")
+                    finder.CheckReachable(range) ?? Failure.NotApplied(ErrorCode.Unavailable, $"{refusal}: {loss}")
                 );
         }
     }

@@ -34,6 +34,14 @@ internal sealed class Supervision(
     /// <summary>Allocated once, because a step may end for lack of memory.</summary>
     private static readonly SupervisorInput StepEnded = new SupervisorInput.JobStepEnded();
 
+    /// <summary>The jobs of leaders. The first with a due step runs.</summary>
+    private readonly (DueStep, ILeaderJob)[] _jobs =
+    [
+        (DueStep.Voters, splits),
+        (DueStep.Voters, voters),
+        (DueStep.Readers, readers),
+    ];
+    private readonly ReaderChanges _readers = readers;
     private (MetaSnapshot? Of, HashSet<RangeId> Ranges) _alwaysLed = (null, []);
     private int _coldCampaigns;
 
@@ -56,7 +64,7 @@ internal sealed class Supervision(
         {
             var leader = host.FindContender(range);
             if (leader is { IsStopped: false })
-                readers.Follow(leader);
+                _readers.Follow(leader);
             var facts = observer.Observe(range, leader) with { IsAlwaysLed = _alwaysLed.Ranges.Contains(range) };
             if (facts.Replica.State == LeaderState.None && _coldCampaigns == MaxColdCampaignsPerRound)
                 return;
@@ -90,10 +98,16 @@ internal sealed class Supervision(
         }
     }
 
-    private (DueStep Due, JobStep? Run) FindStep(RangeLeader leader) =>
-        (splits.Next(leader) ?? voters.Next(leader)) is { } step ? (DueStep.Voters, step)
-        : readers.Next(leader) is { } change ? (DueStep.Readers, change)
-        : default;
+    private (DueStep Due, JobStep? Run) FindStep(RangeLeader leader)
+    {
+        foreach (var (due, job) in _jobs)
+        {
+            if (job.Next(leader) is { } step)
+                return (due, step);
+        }
+
+        return default;
+    }
 
     private async Task CampaignAsync(RangeId range, SupervisorEffect.Campaign campaign)
     {

@@ -37,8 +37,8 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
             : null;
 
     /// <summary>Returns the refusal of a new key; null if it may be logged. Requires the gate.</summary>
-    public Failure? WhyNoRoom(StampTerms? terms) =>
-        terms is { } wanted ? _replica.Transactions.Idempotency.WhyNoRoom(wanted) : null;
+    public Failure? CheckCapacity(StampTerms? terms) =>
+        terms is { } wanted ? _replica.Transactions.Idempotency.CheckCapacity(wanted) : null;
 
     /// <summary>
     /// Logs a resolve record without decisions if records are overdue. Replicas forget only when they apply a

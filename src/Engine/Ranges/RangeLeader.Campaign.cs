@@ -12,12 +12,6 @@ public sealed partial class RangeLeader
     private volatile Campaign? _campaign;
     private volatile string _transferee = "";
 
-    /// <summary>
-    /// The node that should lead instead if <see cref="StartAsync"/> failed: the present leader, or a node whose log is
-    /// too far ahead of this one. Null if none is known.
-    /// </summary>
-    public string? SuggestedLeader => _campaign?.SuggestedLeader;
-
     /// <summary>The voters; before the leadership, those in the replica's log.</summary>
     public RangeConfiguration Configuration => _leadership.Log?.Configuration ?? _acceptor.Configuration;
 

@@ -141,7 +141,7 @@ internal sealed class RequestChecks(Leadership leadership)
     private Failure? CheckWrites(KeyWrite[] writes, out long bytes)
     {
         bytes = 0;
-        if (writes.Length > 0 && WriteRefusal.WhyNotWrite(leadership.Replica.Clock) is { } ahead)
+        if (writes.Length > 0 && WriteRefusal.CheckWrite(leadership.Replica.Clock) is { } ahead)
             return ahead;
         var maxValueBytes = WriteRules.MaxValueBytes(_descriptor.Keyspace, leadership.Options.MaxValueBytes);
         foreach (var write in writes)

@@ -145,7 +145,7 @@ internal sealed class TransactionParticipant(
         if (leadership.CheckMemory(writes) is { } noMemory)
             return new(WriteResult.Failed(noMemory));
         head = head with { Terms = room.TermsOf(head.Stamp) };
-        if (room.WhyNoRoom(head.Terms) is { } full)
+        if (room.CheckCapacity(head.Terms) is { } full)
             return new(WriteResult.Failed(full));
         var payload = proposals.NewPayload();
         CommitCodec.Encode(head, writes, commit, payload);
@@ -212,7 +212,7 @@ internal sealed class TransactionParticipant(
 
         // Without writes the request only asks whether its key is known.
         var terms = room.TermsOf(work.Idempotency);
-        if (work.Writes.Length > 0 && room.WhyNoRoom(terms) is { } full)
+        if (work.Writes.Length > 0 && room.CheckCapacity(terms) is { } full)
             return PrepareResult.Failed(full);
         var existed = work.Writes.Length > 0 && proposals.FindNewest(work.Writes[0].Key, at).Exists;
         var transaction = PreparedTransaction.Of(work, request.Participants, at, existed, terms);

@@ -36,11 +36,6 @@ internal sealed class Campaign(
     /// <summary>After it won: no other leader reads or writes at or below it any more.</summary>
     public Timestamp LowWater { get; private set; }
 
-    /// <summary>
-    /// The node that should lead instead: it leads, or has records that this one lacks; null when none is known.
-    /// </summary>
-    public string? SuggestedLeader { get; private set; }
-
     /// <summary>The replica follows somebody else.</summary>
     public void Stop() => _stopped = true;
 
@@ -110,12 +105,12 @@ internal sealed class Campaign(
                     .Select(answer => answer.LeaseRemaining)
                     .ToList();
                 hint = waits.Count > 0 ? "another leader's lease is running" : "too few replicas answer";
-                SuggestedLeader =
+                var leading =
                     own.Outcome == PromiseOutcome.LeaseRunning && acceptor.LeaderNode != candidate.Node
                         ? acceptor.LeaderNode
                         : null;
-                if (SuggestedLeader is not null && own.LeaseRemaining > ownLease)
-                    return Unavailable($"{SuggestedLeader} leads, and has just been heard of");
+                if (leading is not null && own.LeaseRemaining > ownLease)
+                    return Unavailable($"{leading} leads, and has just been heard of");
                 ownLease = own.LeaseRemaining;
 
                 // The holder may release its lease earlier.
@@ -260,7 +255,6 @@ internal sealed class Campaign(
         {
             if (time.GetElapsedTime(started) >= _options.CampaignTimeout)
             {
-                SuggestedLeader = from.Node;
                 return Unavailable($"this replica lacks too much to lead in time; {from.Node} has the log");
             }
 
@@ -270,7 +264,6 @@ internal sealed class Campaign(
             );
             if (answer is { IsTruncated: true })
             {
-                SuggestedLeader = from.Node;
                 return Unavailable($"this replica is too far behind to lead; {from.Node} has the log");
             }
 

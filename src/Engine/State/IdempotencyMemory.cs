@@ -10,7 +10,7 @@ namespace GrainDb.Engine.State;
 /// Results by the clients' idempotency keys.
 /// <para>
 /// Invariant: no record is forgotten before its guarantee ends. So the room for these records is kept by refusing new
-/// keys (<see cref="WhyNoRoom"/>), and <see cref="Add"/> takes whatever was logged. After the guarantee a record is
+/// keys (<see cref="CheckCapacity"/>), and <see cref="Add"/> takes whatever was logged. After the guarantee a record is
 /// spare, and stays until <see cref="TransactionLimits.IdempotencyRetention"/>. Spare records and large answers share
 /// a quarter as much room again. Beyond it the answers of spare records go, then these records, then other answers.
 /// Brief records that are spare have a sixteenth of the room for themselves.
@@ -97,7 +97,7 @@ internal sealed class IdempotencyMemory
     }
 
     /// <summary>Returns the refusal of a new key; null if there is room for it.</summary>
-    public Failure? WhyNoRoom(StampTerms terms)
+    public Failure? CheckCapacity(StampTerms terms)
     {
         var used = _shares.GetValueOrDefault((terms.Scope, terms.IsBrief));
         if (used < ShareOfFree * (terms.RoomBytes - _guaranteedBytes) || IdempotencyFaults.ForgetOldest)

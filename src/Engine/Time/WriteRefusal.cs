@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Time;
 internal static class WriteRefusal
 {
     /// <returns>What is wrong and what to do; null if writes are allowed.</returns>
-    public static Failure? WhyNotWrite(HybridLogicalClock clock)
+    public static Failure? CheckWrite(HybridLogicalClock clock)
     {
         var lead = clock.Lead;
         if (lead <= DatabaseTime.MaxLead)

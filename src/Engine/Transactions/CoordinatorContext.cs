@@ -58,7 +58,7 @@ public sealed record CoordinatorContext
     public Func<TransactionId, string, TransactionId> WithOwner { get; init; } = static (id, _) => id;
 
     /// <summary>Whether <see cref="ReadClocks"/> must ask nodes of other regions.</summary>
-    public Func<bool> AreClocksFar { get; init; } = static () => false;
+    public Func<bool> AreClocksRemote { get; init; } = static () => false;
 
     /// <summary>
     /// Reads the clocks of all other nodes. Returns the highest timestamp that one of them knows, zero if there are no

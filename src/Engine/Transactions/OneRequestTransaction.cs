@@ -87,7 +87,7 @@ public sealed class OneRequestTransaction
             } while (_request.Owner is not null && !used.Add(transaction));
             var result = await AttemptAsync(
                 transaction,
-                settles: failed > AttemptsWithoutClocks || !_context.AreClocksFar(),
+                settles: failed > AttemptsWithoutClocks || !_context.AreClocksRemote(),
                 budget,
                 cancellationToken
             );

@@ -33,7 +33,7 @@ public sealed partial class TransactionCoordinator
     /// <summary>Begins a transaction.</summary>
     /// <param name="context">The node's context.</param>
     /// <param name="id">The transaction's new id (<see cref="CoordinatorContext.NewId()"/>).</param>
-    /// <param name="options">Valid options; see <see cref="WhyNotBegin"/>.</param>
+    /// <param name="options">Valid options; see <see cref="CheckBegin"/>.</param>
     /// <param name="room">Limits its writes. With it, the caller must end the transaction.</param>
     public TransactionCoordinator(
         CoordinatorContext context,
@@ -109,7 +109,7 @@ public sealed partial class TransactionCoordinator
     }
 
     /// <summary>Returns why a transaction with these options is invalid; null if it is valid.</summary>
-    public static Failure? WhyNotBegin(TransactionOptions options, Timestamp now)
+    public static Failure? CheckBegin(TransactionOptions options, Timestamp now)
     {
         ArgumentNullException.ThrowIfNull(options);
         if (options.Isolation is { } level && !Enum.IsDefined(level))

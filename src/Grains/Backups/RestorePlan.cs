@@ -109,7 +109,7 @@ internal sealed record RestorePlan(
                 if (at <= after || at > upTo || !chosen.Contains((part.Keyspace.Name, part.Keyspace.CreatedAt)))
                     continue;
                 var detail =
-                    $"a forced failover took the writes after {Show(after)} from keyspace '{part.Keyspace.Name}', "
+                    $"a failover or recovery took the writes after {Show(after)} from keyspace '{part.Keyspace.Name}', "
                     + $"so {Show(at)} is gone; the next moment that the backup has is {Show(upTo.Next)}";
                 throw new GrainDbException(
                     Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with

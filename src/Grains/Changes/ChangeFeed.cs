@@ -116,7 +116,7 @@ internal sealed class ChangeFeed(
                 $"keyspace '{query.Keyspace}' was restored from a backup after this position, "
                     + "so read the keyspace again"
             );
-        if (WhyNotContinue(map, begin) is { } gone)
+        if (CheckPosition(map, begin) is { } gone)
             return gone;
         if (!clock.TryReceive(begin.Timestamp))
             return Failure.NotApplied(
@@ -131,7 +131,7 @@ internal sealed class ChangeFeed(
     /// Returns why a feed cannot go on from a position: it is of an earlier keyspace, or the reader may have seen lost
     /// writes. Null if it can.
     /// </summary>
-    public static Failure? WhyNotContinue(KeyspaceMap map, FeedPosition position)
+    public static Failure? CheckPosition(KeyspaceMap map, FeedPosition position)
     {
         if (position.Incarnation == map.HistoryId)
             return null;
@@ -147,7 +147,7 @@ internal sealed class ChangeFeed(
         return later.Find(failover => position.Timestamp > failover.UpTo) is { } lost
             ? Failure.NotApplied(
                 ErrorCode.CursorCompacted,
-                $"a forced failover took the writes after {lost.UpTo} from keyspace '{map.Keyspace.Name}', "
+                $"a failover or recovery took the writes after {lost.UpTo} from keyspace '{map.Keyspace.Name}', "
                     + "so read the keyspace again"
             )
             : null;

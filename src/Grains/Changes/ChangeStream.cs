@@ -164,7 +164,7 @@ internal sealed class ChangeStream : IChangeStream
             if (_generation != generation || _closed || _end is not null)
                 return;
             var position = generation.Merger.Position;
-            if (ChangeFeed.WhyNotContinue(map, position) is { } gone)
+            if (ChangeFeed.CheckPosition(map, position) is { } gone)
             {
                 _end = gone;
             }

@@ -71,12 +71,12 @@ internal sealed class ClockWatch(
     public ClockVerdict Verdict => _verdict;
 
     /// <summary>Why a clock keeps this node from serving; null if none does.</summary>
-    public string? WhyNotReady =>
+    public string? NotReadyReason =>
         !databaseTime.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
         : _verdict.FindOff(node.Name) is { } off ? $"{Describe(off)}; correct the clock, and the node serves again"
         : null;
 
-    /// <summary>Completes when <see cref="WhyNotReady"/> becomes null for the first time.</summary>
+    /// <summary>Completes when <see cref="NotReadyReason"/> becomes null for the first time.</summary>
     public Task FirstRight => _firstRight.Task;
 
     /// <summary>Starts before everything that needs a timestamp.</summary>
@@ -180,7 +180,7 @@ internal sealed class ClockWatch(
                 databaseTime.RaiseTo(saved.UpperBoundAt(databaseTime.Agreed));
             _difference = Time.GetUtcNow() - databaseTime.Agreed;
             health.Observe(new HealthInput.WrongClocks([.. _verdict.Off.Select(off => off.Node)]));
-            if (WhyNotReady is null)
+            if (NotReadyReason is null)
                 _firstRight.TrySetResult();
             Report();
         }

@@ -104,7 +104,7 @@ internal sealed class LostWriteStore(
             && !await requests.TryRefreshAsync(budget.Left, cancellationToken)
         )
             throw new GrainDbException(
-                meta.WhyCutOff
+                meta.CutOffFailure
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         "the catalog did not tell whether the keyspace was failed over; try again"

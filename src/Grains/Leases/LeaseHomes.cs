@@ -92,7 +92,7 @@ internal sealed class LeaseHomes(
         var keyspace = SystemKeyspaces.LeasesKeyspace(region);
         try
         {
-            if ((meta.WhyCutOff ?? CheckNodes()) is { } refused)
+            if ((meta.CutOffFailure ?? CheckNodes()) is { } refused)
                 return refused;
             await catalog.EnsureAsync(keyspace, CancellationToken.None);
             return null;

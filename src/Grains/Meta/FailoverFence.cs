@@ -52,11 +52,11 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     }
 
     /// <summary>Why a transaction of this node must not go on: it may have read lost writes. Null if it may.</summary>
-    public Failure? WhyOutdated(MetaSnapshot snapshot, TransactionId transaction) =>
+    public Failure? CheckTransaction(MetaSnapshot snapshot, TransactionId transaction) =>
         !transaction.IsNone && transaction.Began <= Observe(snapshot)
             ? Failure.NotApplied(
                 ErrorCode.TransactionConflict,
-                $"transaction {transaction} began before a forced failover; try again"
+                $"transaction {transaction} began before a failover or recovery; try again"
             ) with
             {
                 Conflict = ConflictReason.Aborted,
@@ -64,7 +64,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
             : null;
 
     /// <summary>Why a snapshot cannot be scanned: earlier pages may have shown lost writes. Null if it can.</summary>
-    public Failure? WhyLost(MetaSnapshot snapshot, KeyspaceMap map, Timestamp asOf)
+    public Failure? CheckSnapshot(MetaSnapshot snapshot, KeyspaceMap map, Timestamp asOf)
     {
         var learnedAt = Observe(snapshot);
         foreach (var failover in map.Failovers)
@@ -77,7 +77,8 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
             if (asOf > failover.UpTo && asOf <= until)
             {
                 var detail =
-                    $"a forced failover took the writes after {failover.UpTo} from keyspace '{map.Keyspace.Name}', "
+                    $"a failover or recovery took the writes after {failover.UpTo} "
+                    + $"from keyspace '{map.Keyspace.Name}', "
                     + $"so snapshot {asOf} is gone; start again";
                 return Failure.NotApplied(ErrorCode.SnapshotTooOld, detail) with { GcThreshold = until.Next };
             }
@@ -90,7 +91,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     /// Why this node must not have a range prepare, decide or resolve a transaction of several ranges now; null if it
     /// may.
     /// </summary>
-    public Failure? WhyNotShare(MetaSnapshot snapshot, RangeDescriptor range)
+    public Failure? CheckSharing(MetaSnapshot snapshot, RangeDescriptor range)
     {
         if (!snapshot.HasReaders && snapshot.Failovers.Count == 0)
             return null;

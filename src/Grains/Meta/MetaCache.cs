@@ -76,11 +76,11 @@ internal sealed class MetaCache : ICatalog
 
     public TimeSpan Age => _current is null ? TimeSpan.MaxValue : _time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
 
-    public Failure? WhyCutOff => _routes.Finder.WhyCutOff(MetaRange);
+    public Failure? CutOffFailure => _routes.Finder.CheckReachable(MetaRange);
 
-    public string? WhyNoMajority =>
+    public string? MissingVoters =>
         MetaRange is var range && CatalogRange.IsFormed(range)
-            ? _routes.Finder.WhyNoMajority(range, isNew: false)
+            ? _routes.Finder.FindMissingVoters(range, isNew: false)
             : null;
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);

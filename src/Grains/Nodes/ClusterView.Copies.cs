@@ -17,11 +17,11 @@ internal sealed partial class ClusterView
     private volatile bool _hasCaughtUp;
 
     /// <summary>Full memory is no reason: the remedy is to restart each node with more.</summary>
-    public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
+    public async Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) =>
         storage.Room.FullReason ?? (await JudgeCopiesAsync().WaitAsync(cancellationToken)).MustNotStopReason;
 
     /// <summary>A full node takes no snapshot, so waiting would only keep it from serving reads.</summary>
-    public async Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
+    public async Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
         _hasCaughtUp || storage.Room.FullReason is not null || storage.Memory.Level == MemoryLevel.Exhausted
             ? null
             : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).BehindReason;

@@ -310,11 +310,7 @@ internal sealed partial class ClusterView(
             return;
         }
 
-        await grains
-            .GetGrain<IKeyRangeGrain>(range.Value)
-            .CheckpointAsync()
-            .WaitAsync(cancellationToken)
-            .OrThrowAsync(Unanswered);
+        await CommandAsync(range, grain => grain.CheckpointAsync(), cancellationToken);
     }
 
     public async Task CollectGarbageAsync(CancellationToken cancellationToken)
@@ -323,11 +319,29 @@ internal sealed partial class ClusterView(
             range.Leader is not null
         );
         foreach (var range in loaded)
-            await grains
-                .GetGrain<IKeyRangeGrain>(range.Descriptor.Id.Value)
-                .CollectGarbageAsync()
-                .WaitAsync(cancellationToken)
-                .OrThrowAsync(Unanswered);
+            await CommandAsync(range.Descriptor.Id, grain => grain.CollectGarbageAsync(), cancellationToken);
+    }
+
+    /// <summary>
+    /// Asks twice, because the first call may only move the range's grain to a leader of an earlier release.
+    /// </summary>
+    private async Task CommandAsync(
+        RangeId range,
+        Func<IKeyRangeGrain, Task> command,
+        CancellationToken cancellationToken
+    )
+    {
+        Task AskAsync() =>
+            command(grains.GetGrain<IKeyRangeGrain>(range.Value)).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
+
+        try
+        {
+            await AskAsync();
+        }
+        catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.Unavailable)
+        {
+            await AskAsync();
+        }
     }
 
     public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) =>
@@ -337,7 +351,7 @@ internal sealed partial class ClusterView(
         Task.FromResult(
             !live.IsActive(silo.SiloAddress)
                 ? "the silo is not an active member of the cluster"
-                : clocks.WhyNotReady
+                : clocks.NotReadyReason
                     ?? membership.NotReady
                     ?? (readsSuffice ? null : storage.Room.FullReason ?? storage.Memory.FullReason)
         );

@@ -40,7 +40,7 @@ internal sealed class CutOffRegion(
             return false;
         if (
             meta.Current is null
-            && meta.WhyCutOff is null
+            && meta.CutOffFailure is null
             && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartTimeout)
         )
             return false;

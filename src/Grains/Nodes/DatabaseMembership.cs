@@ -224,7 +224,9 @@ internal sealed class DatabaseMembership(
                 Settings = settings.For(known),
                 IsEmpty =
                     known is { State: NodeState.Draining }
-                    && !storage.Replicas.Values.Any(replica => replica.IsOpened)
+                    && !storage.Replicas.Any(replica =>
+                        replica.Value.IsOpened && !IsKeptForOperator(snapshot, new(replica.Key))
+                    )
                     && hints.Store is { Count: 0, Lost.Count: 0 },
             };
             // Earlier versions drop the list with each change.
@@ -251,6 +253,14 @@ internal sealed class DatabaseMembership(
             snapshot = meta.Current!;
         }
     }
+
+    /// <summary>Whether a recovery has left a replica that no node will use or delete.</summary>
+    private bool IsKeptForOperator(MetaSnapshot snapshot, RangeId range) =>
+        snapshot.Catalog.HasSkipped(range)
+        || (
+            snapshot.FindSuccession(range) is { KeptUpTo: not null }
+            && replicas.HostOf(range).Report(range, Guid.Empty).State == ReplicaState.Broken
+        );
 
     private async Task FinishKeyspacesAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
     {

@@ -44,6 +44,8 @@ internal sealed class KeyRangeGrain(
         await finding.Quietly();
         if (finding.IsCompletedSuccessfully)
             await (await finding).Grain.HandOverAsync(target);
+        else
+            elections.AskToCampaign(Range, target, ElectionReason.Operator);
     }
 
     public Task WakeAsync()
@@ -95,7 +97,10 @@ internal sealed class KeyRangeGrain(
         if (live.FindInRegion(route.Node) is { } silo)
             context.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = silo });
         throw new GrainDbException(
-            Failure.NotApplied(ErrorCode.Unavailable, $"range {Range} is led on node {route.Node}; try again")
+            Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"range {Range} is led by an earlier release on node {route.Node}; try again in its region"
+            )
         );
     }
 }

@@ -271,7 +271,7 @@ internal sealed class KeyValueStore(
         return calls.RunAsync(
             snapshot =>
                 snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
-                : (FamilyFailure(map) ?? failovers.WhyLost(snapshot, map, query.AsOf)) is { } failure
+                : (FamilyFailure(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
                 : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
                     ? ScanRestoredAsync(map, query, consistency)

@@ -119,7 +119,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
                     refreshed = await meta.TryRefreshAsync(budget.Left, cancellationToken);
                     if (refreshed)
                         continue;
-                    found = meta.WhyCutOff
+                    found = meta.CutOffFailure
                         ?? Failure.NotApplied(
                             ErrorCode.Unavailable,
                             $"{found.Detail} in this node's view, which may be outdated, "
@@ -206,7 +206,9 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         && needs
             ?.Invoke(snapshot)
             .OfType<RangeDescriptor>()
-            .Select(range => routes.Finder.WhyNoMajority(range, isNew: snapshot.FindSplitInto(range.Id) is not null))
+            .Select(range =>
+                routes.Finder.FindMissingVoters(range, isNew: snapshot.FindSplitInto(range.Id) is not null)
+            )
             .FirstOrDefault(found => found is not null)
             is { } loss
             ? failure with

@@ -37,6 +37,7 @@ internal sealed class RangeLeaderGrain(
 ) : LeaderOperations, IGrainBase, IRangeLeaderGrain
 {
     private RangeId _range;
+    private Task<bool>? _campaign;
 
     /// <summary>
     /// Why the last campaign was lost, and when. Callers are told for as long as no search would repeat it.
@@ -54,10 +55,11 @@ internal sealed class RangeLeaderGrain(
             : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
-    public async Task<bool> StandAsync()
+    /// <remarks>Callers share a campaign that runs, because each would hold the replica's turn for seconds.</remarks>
+    public Task<bool> StandAsync()
     {
-        _lost = (await campaign.RunAsync(_range, OrleansNodes.TakeReason()), time.GetTimestamp());
-        return _lost.Failure is null;
+        var reason = OrleansNodes.TakeReason();
+        return _campaign is { IsCompleted: false } ? _campaign : _campaign = CampaignAsync(reason);
     }
 
     public async Task HandOverAsync(string heir)
@@ -104,6 +106,12 @@ internal sealed class RangeLeaderGrain(
     )
         where TResult : IFailable<TResult>? =>
         await FindLeaderAsync() is { } leader ? await ask(leader, request) : TResult.Failed(NoLeaderFailure());
+
+    private async Task<bool> CampaignAsync(ElectionReason reason)
+    {
+        _lost = (await campaign.RunAsync(_range, reason), time.GetTimestamp());
+        return _lost.Failure is null;
+    }
 
     private async Task<RangeLeader> RequireLeaderAsync() =>
         await FindLeaderAsync() ?? throw new GrainDbException(NoLeaderFailure());

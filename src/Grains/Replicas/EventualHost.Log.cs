@@ -29,7 +29,7 @@ internal static partial class EventualHostLog
     )]
     public static partial void Repaired(ILogger logger, RangeId partition, Guid replica);
 
-    [LoggerMessage(2105, LogLevel.Error, "care of eventual replicas: a round failed; the next one goes on")]
+    [LoggerMessage(2105, LogLevel.Error, "maintenance of eventual replicas: a round failed; the next one goes on")]
     public static partial void RoundFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(

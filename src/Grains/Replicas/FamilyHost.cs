@@ -60,7 +60,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         // may promise.
         if (
             storage.FindReplica(range)?.Id == replica
-            && await Task.Run(() => WhyKept(range, replica, epoch)) is { } refused
+            && await Task.Run(() => CheckRemoval(range, replica, epoch)) is { } refused
         )
             return refused;
         if (storage.FindReplica(range)?.Id != replica && !storage.RetireReplica(range, replica))
@@ -68,7 +68,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         Failure? kept = null;
         await RemoveAsync(range, () =>
         {
-            if ((kept = WhyKept(range, replica, epoch)) is not null || !storage.RetireReplica(range, replica))
+            if ((kept = CheckRemoval(range, replica, epoch)) is not null || !storage.RetireReplica(range, replica))
                 return false;
             storage.DeleteReplica(range, replica);
             return true;
@@ -165,7 +165,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         return Task.WhenAll(_slots.Keys.Select(range => UnloadAsync(range, cancellationToken)).ToList());
     }
 
-    private Failure? WhyKept(RangeId range, Guid replica, Epoch epoch) =>
+    private Failure? CheckRemoval(RangeId range, Guid replica, Epoch epoch) =>
         storage.FindPromisedEpoch(range) > epoch
             ? Failure.NotApplied(
                 ErrorCode.Unavailable,

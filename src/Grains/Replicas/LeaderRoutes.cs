@@ -37,7 +37,7 @@ internal sealed class LeaderRoutes(
     /// <inheritdoc cref="Find"/>
     public RemoteLeader FindRemote(RangeId range, RangeDescriptor? descriptor)
     {
-        if (descriptor is not null && finder.WhyCutOff(descriptor) is { } cutOff)
+        if (descriptor is not null && finder.CheckReachable(descriptor) is { } cutOff)
             throw new GrainDbException(cutOff);
         if (!_remote.TryGetValue(range, out var remote))
             remote = _remote.GetOrAdd(range, new RemoteLeader(range, finder, live, options, grains, time));

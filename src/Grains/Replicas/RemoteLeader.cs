@@ -52,6 +52,7 @@ internal sealed class RemoteLeader(
         Func<IKeyRange, TRequest, ValueTask<TResult>> ask
     )
     {
+        var began = time.GetTimestamp();
         var guess = finder.Guess(range, Descriptor);
         var route = To(guess ?? await SearchAsync(LeaderNeed.OfRequest).ConfigureAwait(false));
         for (var hasSearched = guess is null; ; hasSearched = true)
@@ -64,6 +65,13 @@ internal sealed class RemoteLeader(
                 var result = await call.WaitAsync(replaced).ConfigureAwait(false);
                 if (hasSearched || !NotLed.IsAnswer(result?.Failure, range, route.Node))
                     return result;
+
+                // That node has waited for its own campaign. A second wait could cost a write its outcome.
+                if (time.GetElapsedTime(began) >= options.LeaderWait)
+                {
+                    SearchAsync(LeaderNeed.OfRequest with { Refusing = route.Node }).Ignore();
+                    return result;
+                }
             }
             catch (OperationCanceledException) when (replaced.IsCancellationRequested)
             {

@@ -221,7 +221,7 @@ internal sealed class ReplicaHost(
             return null;
 
         await EndLeadershipAsync(slot);
-        if (WhyNoReplica(descriptor) is { } missing)
+        if (CheckReplica(descriptor) is { } missing)
             return Unavailable(missing);
         await UseAsync(slot, byLeader: false);
         if (slot.Broken is { } broken)
@@ -311,7 +311,7 @@ internal sealed class ReplicaHost(
     /// Why this node has nothing to lead the range on, without opening anything. A replica that was never opened and
     /// does not know who votes could not campaign anyway, and opening it would make it used.
     /// </summary>
-    private string? WhyNoReplica(RangeDescriptor descriptor)
+    private string? CheckReplica(RangeDescriptor descriptor)
     {
         var (entry, wanted) = (Storage.FindReplica(descriptor.Id), descriptor.On(node.Name)?.Id ?? Guid.Empty);
         return entry is not { IsEventual: false } || (wanted != Guid.Empty && entry.Id != wanted)

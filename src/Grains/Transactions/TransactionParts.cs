@@ -44,7 +44,7 @@ internal static class TransactionParts
                 provider.GetRequiredService<MetaCache>().Current is { } snapshot
                     ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, node.Name, owner)
                     : id,
-            AreClocksFar = () => provider.GetRequiredService<LiveNodes>().HasRemoteNodes,
+            AreClocksRemote = () => provider.GetRequiredService<LiveNodes>().HasRemoteNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
             PreparesExpiry = () =>
                 provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.FormatOf020) ?? false,

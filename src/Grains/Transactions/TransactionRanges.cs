@@ -176,9 +176,9 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
             ? new(T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left")))
             : calls.RunAsync(
                 snapshot =>
-                    fence.WhyOutdated(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
+                    fence.CheckTransaction(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
                     : route(snapshot) is not { } range ? new(T.Failed(NoRange))
-                    : isShared && fence.WhyNotShare(snapshot, range) is { } unsure ? new(T.Failed(unsure))
+                    : isShared && fence.CheckSharing(snapshot, range) is { } unsure ? new(T.Failed(unsure))
                     : ask(range),
                 isWrite,
                 waitsForLeader: true,

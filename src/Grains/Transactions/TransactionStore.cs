@@ -56,7 +56,7 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     )
     {
-        if (TransactionCoordinator.WhyNotBegin(options, context.Clock.Now()) is { } invalid)
+        if (TransactionCoordinator.CheckBegin(options, context.Clock.Now()) is { } invalid)
             return TransactionBegun.Failed(invalid);
         if (!context.Clock.TryReceive(options.Seen))
             return TransactionBegun.Failed(SeenInFuture(options.Seen));

@@ -88,14 +88,14 @@ public interface IClusterView
     /// Null when any one node may stop now: all nodes are up, and every range has its voters, which work and keep up.
     /// Else the first thing that is missing.
     /// </summary>
-    Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken) =>
+    Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken) =>
         Task.FromResult<string?>("this view cannot tell");
 
     /// <summary>
     /// Null from the moment in which this node's voters first had their data. Until then it names one that other nodes
     /// must still fill.
     /// </summary>
-    Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
+    Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
         Task.FromResult<string?>("this view cannot tell");
 
     /// <summary>Completes when the node is ready for the first time.</summary>

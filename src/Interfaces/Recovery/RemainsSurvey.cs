@@ -36,7 +36,12 @@ public sealed record ReplicaRemains(
     [property: Id(5)] RangeConfiguration Configuration,
     [property: Id(6)] bool CanVote,
     [property: Id(7)] RangeRemains[] Parts
-);
+)
+{
+    /// <summary>The range's generation by its last applied split; zero without one, or if it is not loaded.</summary>
+    [Id(8)]
+    public long Generation { get; init; }
+}
 
 /// <summary>What a replica has of one range.</summary>
 /// <param name="Keys">The keys that are not deleted.</param>
@@ -46,11 +51,13 @@ public sealed record ReplicaRemains(
 /// <param name="Committed">
 /// The parts of transactions in the window that it has, or that it expects in other ranges.
 /// </param>
-/// <param name="Prepared">The transactions that it has prepared, and has not seen aborted.</param>
+/// <param name="Prepared">The transactions of which it has intents.</param>
+/// <param name="Resolved">Those in the window whose commit it has applied.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-remains")]
 public sealed record RangeRemains(
     [property: Id(0)] long Keys,
     [property: Id(1)] Timestamp UpTo,
     [property: Id(2)] TransactionPart[] Committed,
-    [property: Id(3)] TransactionId[] Prepared
+    [property: Id(3)] TransactionId[] Prepared,
+    [property: Id(4)] TransactionId[] Resolved
 );

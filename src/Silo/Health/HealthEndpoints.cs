@@ -78,7 +78,7 @@ public static class HealthEndpoints
         var needsReplicas = IsGiven(nameof(include), include, Replicas);
         var reason = await readiness.AskAsync(readsSuffice, cancellationToken);
         if (reason is null && needsReplicas)
-            reason = await readiness.WhyNotCaughtUpAsync(cancellationToken);
+            reason = await readiness.CheckCaughtUpAsync(cancellationToken);
         return reason is null ? TypedResults.Ok(new HealthStatus("ready")) : throw NotYet(reason);
     }
 
@@ -86,7 +86,7 @@ public static class HealthEndpoints
         NodeReadiness readiness,
         CancellationToken cancellationToken
     ) =>
-        await readiness.WhyNoNodeMayStopAsync(cancellationToken) is { } reason
+        await readiness.CheckNodeMayStopAsync(cancellationToken) is { } reason
             ? throw NotYet(reason)
             : TypedResults.Ok(new HealthStatus("mayStop"));
 

@@ -37,18 +37,18 @@ public sealed class NodeReadiness
         AskEachAsync((view, token) => view.GetReadinessAsync(readsSuffice, token), cancellationToken);
 
     /// <summary>Null once all replicas of this process have had their data; else what is missing.</summary>
-    public Task<string?> WhyNotCaughtUpAsync(CancellationToken cancellationToken) =>
-        AskEachAsync((view, token) => view.WhyNotCaughtUpAsync(token), cancellationToken);
+    public Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
+        AskEachAsync((view, token) => view.CheckCaughtUpAsync(token), cancellationToken);
 
     /// <summary>Null when this process is ready, and any one node of the cluster may stop; else why not.</summary>
-    public async Task<string?> WhyNoNodeMayStopAsync(CancellationToken cancellationToken)
+    public async Task<string?> CheckNodeMayStopAsync(CancellationToken cancellationToken)
     {
         if (await AskAsync(readsSuffice: true, cancellationToken) is { } reason)
             return reason;
         return MembersOf(_nodes).Select(node => node.Services).FirstOrDefault() is { } services
             ? await AskAsync(
                 services,
-                (view, token) => view.WhyNoNodeMayStopAsync(token),
+                (view, token) => view.CheckNodeMayStopAsync(token),
                 ClusterTimeout,
                 cancellationToken
             )

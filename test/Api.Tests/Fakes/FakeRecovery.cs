@@ -32,7 +32,7 @@ internal sealed class FakeRecovery : IRecovery
         );
         StrandedRange[] ranges =
         [
-            new(range, range.Replicas, source) { Content = new(7, last, [], []) },
+            new(range, range.Replicas, source) { Content = new(7, last, [], [], []) },
             new(range with { Id = new(6) }, range.Replicas, Source: null),
         ];
         return Task.FromResult(new RecoveryPreview(Plan, ranges, MayStillServe: true, [], []));

@@ -140,7 +140,7 @@ public sealed class WrongClockTests : IAsyncLifetime
     /// <summary>Whatever its clock shows, a node is not ready while the catalog answers late.</summary>
     private Task AssertClockLetsServeAsync(int node)
     {
-        Assert.Null(_cluster.Service<ClockWatch>(node).WhyNotReady);
+        Assert.Null(_cluster.Service<ClockWatch>(node).NotReadyReason);
         return _cluster.UntilAsync(async () => await _cluster.View(node).GetReadinessAsync(Token) is null);
     }
 

@@ -274,7 +274,7 @@ public sealed class ForcedPlanTests
     public async Task The_old_home_shares_no_transactions_until_it_has_a_new_view_and_has_acted_on_it()
     {
         var fence = FenceOfOldHome();
-        bool Shares(long range) => fence.WhyNotShare(View, View.FindRange(new(range))!) is null;
+        bool Shares(long range) => fence.CheckSharing(View, View.FindRange(new(range))!) is null;
         await _node.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         Assert.True(Shares(2));
 
@@ -296,26 +296,26 @@ public sealed class ForcedPlanTests
         Switch();
         var (before, shop) = (_node.Clock.Now(), View.FindKeyspace("shop")!);
 
-        Assert.Equal(ErrorCode.TransactionConflict, fence.WhyOutdated(View, new TransactionId(before, 1))?.Code);
-        Assert.Null(fence.WhyOutdated(View, new TransactionId(_node.Clock.Now(), 1)));
+        Assert.Equal(ErrorCode.TransactionConflict, fence.CheckTransaction(View, new TransactionId(before, 1))?.Code);
+        Assert.Null(fence.CheckTransaction(View, new TransactionId(_node.Clock.Now(), 1)));
         // A node that never had the old view.
-        Assert.Null(FenceOfOldHome().WhyOutdated(View, new TransactionId(before, 1)));
+        Assert.Null(FenceOfOldHome().CheckTransaction(View, new TransactionId(before, 1)));
 
         var view = View;
         Timestamp[] snapshots = [_upTo, _upTo.Next, before, _node.Clock.Now()];
         Assert.Equal(
             [false, true, true, false],
-            snapshots.Select(asOf => fence.WhyLost(view, view.FindKeyspace("shop")!, asOf) is not null)
+            snapshots.Select(asOf => fence.CheckSnapshot(view, view.FindKeyspace("shop")!, asOf) is not null)
         );
         Assert.Equal(
             [false, true, true, true],
-            snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 1)) is not null)
+            snapshots.Select(at => ChangeFeed.CheckPosition(shop, new FeedPosition(at, 0, Incarnation: 1)) is not null)
         );
         Assert.Equal(
             [false, true, false, false],
-            snapshots.Select(at => ChangeFeed.WhyNotContinue(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null)
+            snapshots.Select(at => ChangeFeed.CheckPosition(shop, new FeedPosition(at, 0, Incarnation: 0)) is not null)
         );
-        Assert.Null(ChangeFeed.WhyNotContinue(shop, new FeedPosition(before, 0, shop.HistoryId)));
+        Assert.Null(ChangeFeed.CheckPosition(shop, new FeedPosition(before, 0, shop.HistoryId)));
     }
 
     [Fact]

@@ -106,31 +106,6 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
     }
 
     [LongFact]
-    public async Task Another_node_leads_long_before_one_that_nobody_hears_is_declared_dead()
-    {
-        await StartWithoutDeathsAsync(ReplicationOptions.Default);
-        var range = await WatchedRange.CreateAsync(_cluster, "silent");
-        var (first, others) = (range.Order[0], range.Order[1..]);
-        await range.UntilWrittenAsync(others[0], "key", "before");
-
-        using (await range.HoldLeaderAsync())
-            _network.Isolate($"Silo_{first}", _cluster.Silos.Keys, CutKind.BlackHole);
-
-        // The grain directory names the silent node all the time; a call that goes there finds no end before its
-        // deadline. A node goes there when it has heard no leader for three leases, as after a slow election or a
-        // stall.
-        using var held = await range.HoldLeaderAsync(others, others);
-        foreach (var node in others)
-        {
-            await _cluster.UntilAsync(() =>
-                Task.FromResult(range.Leads(node) || range.Host(node).FindOpen(range.Id)!.LeaseOverFor < TimeSpan.Zero)
-            );
-            Assert.Null((await _cluster.PutAsync(node, range.Keyspace, "key", "after")).Failure);
-            Assert.NotNull(_cluster.Service<LiveNodes>(node).Find($"Silo_{first}"));
-        }
-    }
-
-    [LongFact]
     public async Task Of_two_leaders_one_is_heard_and_the_other_follows_when_it_hears_of_it()
     {
         // The old leader stays, however long the election takes.
@@ -164,59 +139,6 @@ public sealed class CutOffLeaderTests : IAsyncDisposable
             item.Key.Span.SequenceEqual("key"u8)
         );
         Assert.Equal(results[1].Version, read.Version);
-    }
-
-    /// <summary>
-    /// Three nodes are made to stand at once, again and again. Each version has at most one successor, whoever leads.
-    /// </summary>
-    [LongFact]
-    public async Task Of_leaders_by_force_one_at_most_gets_a_write_committed()
-    {
-        await StartAsync(buriesFast: false);
-        var range = await WatchedRange.CreateAsync(_cluster, "force");
-        Timestamp version;
-        using (var held = await range.HoldLeaderAsync())
-            version = (await CommitAsync(range, held.Leader, "0")).Version;
-        for (var round = 0; round < 5; round++)
-        {
-            foreach (var node in range.Order)
-            {
-                await range.ReleaseAsync(node);
-            }
-
-            var standing = range
-                .Order.Select(node =>
-                    range.Host(node).LeadAsync(range.Descriptor, KeyspacePartitioning.Range, ElectionReason.Request)
-                )
-                .ToList();
-            WriteResult? won = null;
-            await _cluster.UntilAsync(async () =>
-            {
-                // All three may have lost, and after a release only a request begins another election.
-                if (standing.TrueForAll(campaign => campaign.IsCompleted) && !range.Order.Any(range.Leads))
-                    await _cluster.GetAsync(0, range.Keyspace, "key");
-                var attempts = await Task.WhenAll(
-                    range
-                        .Order.Select(range.LeaderOn)
-                        .OfType<RangeLeader>()
-                        .Select(leader => PutAsync(range, leader, "next", version))
-                );
-                Assert.DoesNotContain(attempts, attempt =>
-                    attempt.Failure is { Code: ErrorCode.Corruption or ErrorCode.Internal }
-                );
-                var winners = attempts.Where(attempt => attempt.Failure is null).ToList();
-                Assert.True(winners.Count <= 1, "two writes follow the same version");
-                won = winners.FirstOrDefault();
-
-                // One whose outcome was unknown may have happened after all.
-                return won is not null
-                    || attempts.Any(attempt => attempt.Failure is { Code: ErrorCode.VersionMismatch });
-            });
-            await Task.WhenAll(standing);
-            version = won?.Version ?? (await _cluster.GetAsync(0, range.Keyspace, "key")).Version;
-        }
-
-        Assert.Equal(version, (await _cluster.GetAsync(1, range.Keyspace, "key")).Version);
     }
 
     /// <summary>

@@ -37,7 +37,7 @@ public sealed class MissingCopyTests
     {
         try
         {
-            return await cluster.View(node).WhyNoNodeMayStopAsync(Token) is null;
+            return await cluster.View(node).CheckNodeMayStopAsync(Token) is null;
         }
         catch (GrainDbException)
         {

@@ -28,7 +28,8 @@ public sealed class CatchUpTests
         var refused = trio.Run(slow.StartAsync(), milliseconds: 60_000);
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (refused!.Code, refused.Outcome));
-        Assert.Equal("node2", slow.SuggestedLeader);
+        Assert.Contains("node2 has the log", refused.Detail, StringComparison.Ordinal);
+
         Assert.InRange(
             trio.Time.GetUtcNow() - begun,
             trio.Options.CampaignTimeout,

@@ -91,8 +91,8 @@ public sealed class ClockAgreementTests
         _nodes["b"].Clock.Restore(Timestamp.FromTime(Start + DatabaseTime.MaxLead + TimeSpan.FromHours(1)));
         Compare();
         Assert.Equal(TimeSpan.Zero, _nodes["a"].Time.Lead);
-        Assert.NotNull(WriteRefusal.WhyNotWrite(_nodes["b"].Clock));
-        Assert.Null(WriteRefusal.WhyNotWrite(_nodes["a"].Clock));
+        Assert.NotNull(WriteRefusal.CheckWrite(_nodes["b"].Clock));
+        Assert.Null(WriteRefusal.CheckWrite(_nodes["a"].Clock));
     }
 
     /// <summary>

@@ -264,7 +264,7 @@ public sealed class IdempotencyRoomTests
         {
             var terms = IdempotencyBounds.Default.TermsOf(stamp);
             memory.Expire(now);
-            Assert.Null(memory.WhyNoRoom(terms));
+            Assert.Null(memory.CheckCapacity(terms));
             memory.Add(stamp, terms, new(now, Existed: false, Records.Key("orders/4711")), now);
         }
     }

@@ -114,7 +114,7 @@ public sealed class RegionTests
         _cluster.Put("ordered", "k", "1");
         var context = _node.Context with
         {
-            AreClocksFar = () => areFar,
+            AreClocksRemote = () => areFar,
             ReadClocks = () =>
             {
                 asked++;

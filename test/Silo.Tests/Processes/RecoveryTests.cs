@@ -66,12 +66,16 @@ public sealed class RecoveryTests : IAsyncDisposable
 
         if (!hasOwnMembership)
         {
+            // Alone they cannot know better. They stop serving when the survivor is back.
+            await KillAsync("a");
+            await ReadyAsync("b", "c");
+            await ReadyAsync("a");
+            await UntilOldNodesLogAsync("the catalog was recovered without this node");
+            await Assert.ThrowsAsync<HttpRequestException>(() => GetAsync("b", "kv/shop/0"));
+            await KillAsync("b", "c");
             Start("b");
             Start("c");
-            await Members.UntilAsync(() =>
-                _running.Values.Count(old => old.Errors.Contains("this node was removed", StringComparison.Ordinal))
-                == 2
-            );
+            await UntilOldNodesLogAsync("this node was removed");
             Assert.Equal("after", await GetAsync("b", "kv/shop/after"));
             await KillAsync("b", "c");
         }
@@ -101,6 +105,11 @@ public sealed class RecoveryTests : IAsyncDisposable
     }
 
     private static string PlanIn(string preview) => preview.Split("--confirm ")[1][..16];
+
+    private Task UntilOldNodesLogAsync(string text) =>
+        Members.UntilAsync(() =>
+            _running.Values.Count(old => old.Errors.Contains(text, StringComparison.Ordinal)) == 2
+        );
 
     private async Task FillAsync()
     {

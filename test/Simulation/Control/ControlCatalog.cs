@@ -20,9 +20,9 @@ internal sealed class ControlCatalog(ControlCluster cluster, ControlNode node) :
 
     public TimeSpan Age => Current is null ? TimeSpan.MaxValue : node.Time.GetElapsedTime(_confirmedAt);
 
-    public Failure? WhyCutOff => null;
+    public Failure? CutOffFailure => null;
 
-    public string? WhyNoMajority => null;
+    public string? MissingVoters => null;
 
     private RangeDescriptor Range => node.Machine.Catalog.MetaRange;
 

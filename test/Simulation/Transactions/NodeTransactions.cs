@@ -62,7 +62,7 @@ internal sealed class NodeTransactions : ITransactionRecovery
     /// <summary>Begins a transaction here.</summary>
     public TransactionBegun Begin(TransactionOptions options)
     {
-        if (TransactionCoordinator.WhyNotBegin(options, _context.Clock.Now()) is { } failure)
+        if (TransactionCoordinator.CheckBegin(options, _context.Clock.Now()) is { } failure)
             return TransactionBegun.Failed(failure);
         var transaction = new TransactionCoordinator(_context, _context.NewId(), options);
         _open.Add(transaction.Id, transaction);

@@ -41,10 +41,10 @@ internal sealed class RequestMemory(Guid replica, IdempotencyBounds bounds)
     public void DropSpare(Timestamp now) => _memory.DropSpare(now);
 
     /// <summary>Returns the refusal of a new key; null if there is room for it.</summary>
-    public Failure? WhyNoRoom(IdempotencyStamp stamp, Timestamp now)
+    public Failure? CheckCapacity(IdempotencyStamp stamp, Timestamp now)
     {
         _memory.Expire(now);
-        return _memory.WhyNoRoom(bounds.TermsOf(stamp));
+        return _memory.CheckCapacity(bounds.TermsOf(stamp));
     }
 
     /// <summary>

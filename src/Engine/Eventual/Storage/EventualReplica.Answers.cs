@@ -432,10 +432,10 @@ public sealed partial class EventualReplica
 
         if ((CheckMemory(write, current) ?? peersFull) is { } noMemory)
             return Failed(noMemory);
-        if (WriteRefusal.WhyNotWrite(_clock) is { } ahead)
+        if (WriteRefusal.CheckWrite(_clock) is { } ahead)
             return Failed(ahead);
         var now = _clock.Now();
-        if (idempotency is not null && WhyNoRoom(idempotency, now) is { } full)
+        if (idempotency is not null && CheckCapacity(idempotency, now) is { } full)
             return Failed(full);
         if (
             WriteEvaluator.Evaluate(Options.Policy, current, write, NextDot(batch, current), now, out var result) is
@@ -482,10 +482,10 @@ public sealed partial class EventualReplica
         };
     }
 
-    private Failure? WhyNoRoom(IdempotencyStamp stamp, Timestamp now)
+    private Failure? CheckCapacity(IdempotencyStamp stamp, Timestamp now)
     {
         lock (_gate)
-            return _requests.WhyNoRoom(stamp, now);
+            return _requests.CheckCapacity(stamp, now);
     }
 
     private RequestResult? FindRequest(ReplicaBatch batch, IdempotencyStamp stamp) =>

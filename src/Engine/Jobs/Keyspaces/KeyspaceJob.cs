@@ -183,10 +183,12 @@ internal sealed partial class KeyspaceJob(
     /// </summary>
     private async Task<bool> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
     {
+        using var needed = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Action giveUp = needed.Cancel; // CancelAsync would leave the caller's context
         foreach (var ranges in map.Keyspace.Family == KeyspaceFamily.Strong ? map.Ranges.Chunk(MaxClosing) : [])
         {
             var closing = Task.WhenAll(
-                ranges.Select(range => closer.CloseAsync(range.Id, CloseTimeout, cancellationToken).AsTask())
+                ranges.Select(range => closer.CloseAsync(range.Id, CloseTimeout, needed.Token).AsTask())
             );
             while (await Task.WhenAny(closing, Task.Delay(WatchInterval, time, cancellationToken)) != closing)
             {
@@ -195,7 +197,10 @@ internal sealed partial class KeyspaceJob(
                     !IsThere(snapshot, map)
                     || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting
                 )
+                {
+                    giveUp();
                     return false;
+                }
             }
 
             if ((await closing).OfType<Failure>().FirstOrDefault() is { } failure)

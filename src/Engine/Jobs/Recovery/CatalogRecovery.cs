@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 
 /// <summary>
 /// Makes a new catalog from one stopped replica of a catalog without a majority. Its only voter has a new id, so the
-/// old voters cannot reach it. Its range has the next generation, by which nodes tell it from the old one.
+/// old voters cannot reach it. Its range has a higher generation, by which nodes tell it from the old one.
 /// </summary>
 internal sealed class CatalogRecovery
 {
@@ -51,7 +51,9 @@ internal sealed class CatalogRecovery
 
     /// <summary>Why the catalog cannot be recovered like this; null if it can.</summary>
     public string? Refusal =>
-        _lost.Contains(_self) ? $"node {_self} remains, so it cannot be lost"
+        Old.Nodes.SequenceEqual([_self]) && Snapshot.Members.All(node => !_lost.Contains(node.Name))
+            ? $"node {_self} is already the only voter of the catalog; start it"
+        : _lost.Contains(_self) ? $"node {_self} remains, so it cannot be lost"
         : _lost.FirstOrDefault(node => Snapshot.FindNode(node) is null) is { } unknown
             ? $"there is no node '{unknown}'; this catalog has "
                 + string.Join(", ", Snapshot.Members.Select(node => node.Name))
@@ -66,6 +68,8 @@ internal sealed class CatalogRecovery
         if (left.Except([_self]).ToList() is [_, ..] others)
             yield return $"Compare the previews on {string.Join(", ", others)}. "
                 + "Confirm only the one with the highest epoch, then the highest LSN.";
+        if (Snapshot.Regions.Count > 1)
+            yield return $"If each region has its own membership, confirm with --region {Snapshot.RegionOf(_self)}.";
         yield return "Later changes of the catalog are lost. API keys that were revoked since are valid again.";
         if (stored.Where(range => range.Value >= Snapshot.Catalog.NextRangeId).ToList() is [_, ..] unknown)
             yield return $"This catalog is older than the ranges {string.Join(", ", unknown)}. "
@@ -80,11 +84,16 @@ internal sealed class CatalogRecovery
     /// <returns>The catalog's range and version.</returns>
     public (RangeDescriptor Range, Timestamp Version) Fill(ReplicaAcceptor fresh, long knownGeneration)
     {
+        // The time makes it unique, so the later one wins if an operator confirms on two nodes.
+        var version = _whole.Clock.Now();
         var range = CatalogRange.Formed([new(_self, fresh.Id)]) with
         {
-            Generation = Math.Max(Old.Generation, knownGeneration) + 1,
+            Generation = Math.Max(
+                Math.Max(Old.Generation, knownGeneration) + 1,
+                version.ToTime().ToUnixTimeMilliseconds()
+            ),
         };
-        var version = _whole.Clock.Now();
+
         foreach (var write in Rows(range).Select(row => row.ToWrite()))
         {
             var stored = new byte[StoredValue.LengthOf(write)];

@@ -10,6 +10,8 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Jobs.Recovery;
@@ -37,9 +39,12 @@ internal sealed class RangeRecovery(
     /// </summary>
     private static readonly TimeSpan TornWindow = TimeSpan.FromSeconds(10);
 
+    /// <summary>After this time the preview reads no more sources. The plan does not depend on them.</summary>
+    private static readonly TimeSpan CountingTime = TimeSpan.FromSeconds(20);
+
     public async Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)
     {
-        var plan = await PlanAsync(await meta.RefreshAsync(cancellationToken), request, cancellationToken);
+        var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
         var stranded = await FindStrandedAsync(plan, cancellationToken);
         var digest = RecoveryPlan.DigestOf(stranded);
         if (stranded is [])
@@ -58,7 +63,8 @@ internal sealed class RangeRecovery(
                 .Select(each =>
                     (each.Source!.Replica.Node, new RemainsSurvey(each.Source.Holder, [each.Range], window))
                 ),
-            cancellationToken
+            cancellationToken,
+            new TimeBudget(time, CountingTime)
         );
         var contents = read.ToDictionary(each => each.Survey.Parts[0].Id, each => each.Answer.Parts[0]);
         stranded = stranded.ConvertAll(each => each with { Content = contents.GetValueOrDefault(each.Range.Id) });
@@ -85,7 +91,7 @@ internal sealed class RangeRecovery(
         var id = $"recovery-{plan}";
         while (true)
         {
-            var snapshot = await meta.RefreshAsync(cancellationToken);
+            var snapshot = await ReadCatalogAsync(cancellationToken);
             if (snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } done)
                 return OperationRows.View(snapshot, done, waitingFor: null);
             var present = await PlanAsync(snapshot, request, cancellationToken);
@@ -116,17 +122,32 @@ internal sealed class RangeRecovery(
     /// <summary>
     /// A part that an anchor misses is not lost if the source has prepared it: the anchor will decide it.
     /// </summary>
-    private static IEnumerable<TornTransaction> FindTorn(List<StrandedRange> stranded, KnownLoss[] losses)
+    internal static IEnumerable<TornTransaction> FindTorn(List<StrandedRange> stranded, KnownLoss[] losses)
     {
-        var prepared = stranded
-            .SelectMany(each => each.Content?.Prepared ?? [], (each, id) => (id, each.Range.Keyspace))
-            .ToHashSet();
         var parts = stranded
             .SelectMany(each => each.Content?.Committed ?? [])
-            .Concat(losses.SelectMany(loss => loss.Parts));
+            .Concat(losses.SelectMany(loss => loss.Parts))
+            .ToList();
+        var known = AsLost(content => content.Prepared.Concat(content.Resolved)).ToHashSet();
+
+        // An anchor that has gone on forgets a settled commit, and then aborts an intent that is left.
+        var settled = losses
+            .SelectMany(loss => loss.Parts)
+            .Where(part => part.IsAnchor)
+            .Select(part => part.Transaction)
+            .Except(parts.Where(part => part.IsLost).Select(part => part.Transaction))
+            .ToHashSet();
         return LaterWrites.FindTorn(
-            parts.Where(part => !part.IsLost || !prepared.Contains((part.Transaction, part.Keyspace)))
+            parts
+                .Except(known)
+                .Concat(AsLost(content => content.Prepared).Where(part => settled.Contains(part.Transaction)))
         );
+
+        IEnumerable<TransactionPart> AsLost(Func<RangeRemains, IEnumerable<TransactionId>> choose) =>
+            stranded.SelectMany(
+                each => each.Content is { } content ? choose(content) : [],
+                (each, id) => new TransactionPart(id, each.Range.Keyspace, IsLost: true, IsAnchor: false)
+            );
     }
 
     private static IEnumerable<string> Warn(RecoveryPlan plan, List<StrandedRange> stranded)
@@ -135,6 +156,19 @@ internal sealed class RangeRecovery(
         yield return "Transactions among the lost writes can be torn. The list names only those that left a trace.";
         if (stranded.Exists(each => each.Source is null))
             yield return "Ranges of which nothing remains begin empty.";
+        foreach (var range in stranded.Where(each => each.Source is null).Select(each => each.Range))
+        {
+            if (
+                plan.HoldersOf(range.Id)
+                    .Concat((range.EarlierCopies ?? []).Select(copy => copy.Replica.Node))
+                    .FirstOrDefault() is
+                { } node
+            )
+                yield return $"Node {node} has an unusable copy of range {range.Id}. Save its data directory first.";
+        }
+
+        if (stranded.Exists(each => SystemKeyspaces.HasLeases(each.Range.Keyspace)))
+            yield return "A lock whose grant is lost can get a second holder.";
         if (stranded.Exists(plan.MayStillServe))
             yield return "If the lost replicas still run somewhere, they take writes until they reach the catalog.";
         if (stranded.Exists(each => SystemKeyspaces.HasSagas(each.Range.Keyspace)))
@@ -144,6 +178,30 @@ internal sealed class RangeRecovery(
     private static Timestamp LastOf(List<StrandedRange> stranded) => stranded.Max(each => each.Source?.Last ?? default);
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
+
+    /// <summary>
+    /// First records the splits that have happened, as a leader would. Only its upper range may have the keys.
+    /// </summary>
+    private async Task<MetaSnapshot> ReadCatalogAsync(CancellationToken cancellationToken)
+    {
+        var unrecorded = (await meta.RefreshAsync(cancellationToken)).Splits.Where(split => !split.IsDivided);
+        var uppers = await SurveyAsync(
+            unrecorded.SelectMany(
+                split => split.New.Nodes.Where(nodes.IsUp),
+                (split, node) => (node, new RemainsSurvey(split.New.Id, [], Window: null))
+            ),
+            cancellationToken
+        );
+        foreach (var (_, upper) in uppers.Where(each => each.Answer.Lsn > Lsn.Zero))
+            await view.UpdateAsync(
+                now =>
+                    now.FindSplitInto(upper.Holder) is { IsDivided: false } split
+                        ? split.Divide(now, now.FindRange(split.Range)!, time.GetUtcNow())
+                        : [],
+                cancellationToken
+            );
+        return view.Current!;
+    }
 
     /// <summary>Every node that is up must answer, so that no replica is overlooked.</summary>
     private async Task<RecoveryPlan> PlanAsync(
@@ -163,6 +221,14 @@ internal sealed class RangeRecovery(
             { } old
         )
             throw Failed(ErrorCode.Unavailable, $"node {old.Name} runs a release without recovery; upgrade it first");
+
+        if (
+            snapshot
+                .Nodes.Except(snapshot.Members)
+                .FirstOrDefault(node => nodes.IsUp(node.Name) && OperationRows.Holds(snapshot, node.Name)) is
+            { } removed
+        )
+            throw Failed(ErrorCode.WouldLoseReplicas, $"node {removed.Name} was removed, but runs; stop it first");
 
         string[] up = [.. snapshot.Members.Select(node => node.Name).Union(request.LostNodes).Where(nodes.IsUp)];
         var reports = await Task.WhenAll(
@@ -224,7 +290,8 @@ internal sealed class RangeRecovery(
     /// <summary>Each node answers for one replica at a time, because it may read all of it into memory.</summary>
     private async Task<List<(RemainsSurvey Survey, ReplicaRemains Answer)>> SurveyAsync(
         IEnumerable<(string Node, RemainsSurvey Survey)> surveys,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        TimeBudget? budget = null
     )
     {
         var answers = await Task.WhenAll(surveys.GroupBy(each => each.Node).Select(AskInTurnAsync));
@@ -233,7 +300,7 @@ internal sealed class RangeRecovery(
         async Task<List<(RemainsSurvey, ReplicaRemains)>> AskInTurnAsync(IEnumerable<(string, RemainsSurvey)> ofNode)
         {
             var found = new List<(RemainsSurvey, ReplicaRemains)>();
-            foreach (var (node, survey) in ofNode)
+            foreach (var (node, survey) in ofNode.TakeWhile(_ => budget?.IsOver != true))
             {
                 if (
                     await SuccessionCalls.AnswerAsync(

@@ -33,7 +33,7 @@ internal sealed class RecoveryPlan(
     public IEnumerable<string> LiveNodes => reports.Keys;
 
     /// <summary>
-    /// The ranges that have lost a voter, or may have one that their row lacks. Only their logs can tell more.
+    /// The ranges that have lost a voter, or whose row may be outdated. Only their logs can tell more.
     /// </summary>
     public IEnumerable<RangeDescriptor> Doubtful =>
         snapshot
@@ -42,7 +42,11 @@ internal sealed class RecoveryPlan(
                 && (request.Keyspace ?? range.Keyspace) == range.Keyspace
                 && snapshot.FindKeyspace(range.Keyspace) is { MayBeLed: true, Keyspace.Family: KeyspaceFamily.Strong }
                 && !IsBeingFilled(range)
-                && (snapshot.FindMove(range.Id) is not null || !range.Replicas.All(voter => Has(range.Id, voter)))
+                && (
+                    snapshot.FindMove(range.Id) is not null
+                    || snapshot.Catalog.SkippedFrom is not null
+                    || !range.Replicas.All(voter => Has(range.Id, voter))
+                )
             )
             .OrderBy(range => range.Id.Value);
 
@@ -77,9 +81,11 @@ internal sealed class RecoveryPlan(
                 || remains[range.Id].Any(each => each.Replica == voter && (each.CanVote || willBeFilled));
             bool IsMajority(ReplicaDescriptor[] set) => set is [] || set.Count(Remains) * 2 > set.Length;
 
-            // Only a voter that the row names can campaign.
+            // Only a voter that the row names can campaign, and none after a split that a recovered catalog has lost.
+            var isOutdated = source?.Generation > range.Generation && snapshot.FindSplit(range.Id) is null;
             if (
-                IsMajority(voters.Voters)
+                !isOutdated
+                && IsMajority(voters.Voters)
                 && IsMajority(voters.Outgoing)
                 && voters.Members.Intersect(range.Replicas).Any(Remains)
             )
@@ -119,8 +125,7 @@ internal sealed class RecoveryPlan(
 
     /// <summary>Whether the voters on lost nodes are a majority.</summary>
     public bool MayStillServe(StrandedRange range) =>
-        range.Range.Replicas.Count(voter => !HoldersOf(range.Range.Id).Contains(voter.Node)) * 2
-        > range.Range.Replicas.Length;
+        range.Range.Replicas.Count(voter => !reports.ContainsKey(voter.Node)) * 2 > range.Range.Replicas.Length;
 
     /// <summary>The one write of the catalog that replaces the ranges.</summary>
     public (CatalogRow Catalog, List<MetaChange> Rows) Switch(
@@ -138,7 +143,9 @@ internal sealed class RecoveryPlan(
         var rows = SuccessionRows.Begin(snapshot, operation, failover, stranded.ConvertAll(each => each.Range), same =>
             same
         );
-        rows.AddRange(successions.SelectMany(row => SuccessionRows.Replace(row, earlier: null, TargetOf(row))));
+        rows.AddRange(
+            successions.SelectMany(row => SuccessionRows.Replace(row, FindEarlierCopies(row.Range), TargetOf(row)))
+        );
         rows.Add(BalancerRow.WithLost(snapshot, [.. snapshot.Lost.Union(request.LostNodes)]));
         return (snapshot.Catalog with { NextRangeId = next }, rows);
     }
@@ -168,6 +175,17 @@ internal sealed class RecoveryPlan(
             IsEmpty = source is null,
         };
     }
+
+    /// <summary>What other regions have of a range stays until its successor has readers there.</summary>
+    private EarlierCopy[]? FindEarlierCopies(RangeDescriptor range) =>
+        (range.Readers ?? [])
+            .Select(reader => new EarlierCopy(range.Id, reader))
+            .Concat(range.EarlierCopies ?? [])
+            .Where(copy => Has(copy.Range, copy.Replica))
+            .ToArray()
+            is [_, ..] copies
+            ? copies
+            : null;
 
     /// <summary>Copies nearby come first. The balancer applies the keyspace's rules afterwards.</summary>
     private string[] TargetOf(SuccessionRow row) =>

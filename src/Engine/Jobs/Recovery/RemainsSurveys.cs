@@ -38,7 +38,10 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             acceptor.Configuration,
             CanVote: !acceptor.IsRecovering,
             [.. survey.Parts.Select(part => Read(replica, whole!, part, survey.Window))]
-        );
+        )
+        {
+            Generation = replica.Bound?.Generation ?? 0,
+        };
     }
 
     private RangeRemains Read(RangeReplica replica, RangeReplica whole, RangeDescriptor part, LossSurvey? window)
@@ -48,7 +51,7 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
         lock (replica.Gate)
             held = replica.FindHeldUntil(part.Start) is null ? null : whole.FindHeldUntil(part.Start);
         if (held is not { } until)
-            return new(0, Timestamp.Zero, [], []);
+            return new(0, Timestamp.Zero, [], [], []);
         var committed = window is null
             ? []
             : LaterWrites.FindKeptParts(whole, part, window, other => (meta.Find(other) ?? part).Keyspace);
@@ -57,7 +60,8 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             VersionPages.ReadNewest(whole, part).LongCount(),
             until == Timestamp.Max ? whole.Log.LastTimestamp : until,
             [.. committed.Distinct().Take(FailoverSurveys.MaxParts)],
-            [.. whole.Transactions.Prepared.ByAge.Select(each => each.Id), .. decided.Select(each => each.Id)]
+            [.. whole.Transactions.Prepared.ByAge.Select(each => each.Id)],
+            [.. decided.Select(each => each.Id)]
         );
     }
 }

@@ -27,7 +27,7 @@ internal sealed class ReplacedReplicas(
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
-    public TimeSpan Interval => filling.Interval;
+    public TimeSpan Interval => meta.Current is { Failovers.Count: 0 } ? TimeSpan.FromSeconds(2) : filling.Interval;
 
     /// <summary>
     /// Whether the old replicas may be the only complete copies: the range that took their place does not have its

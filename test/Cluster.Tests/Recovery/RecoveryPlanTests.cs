@@ -1,0 +1,94 @@
+using GrainDb.Cluster.Tests.Regions;
+using GrainDb.Engine.Jobs.Recovery;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Regions;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Cluster.Tests.Recovery;
+
+/// <summary>Which ranges a recovery takes, and which transactions it calls torn.</summary>
+public sealed class RecoveryPlanTests
+{
+    private readonly RegionCatalog _catalog = new(5, "eu");
+
+    public RecoveryPlanTests() => _catalog.Create(new() { Name = "shop", ReplicationFactor = 5 });
+
+    private RangeDescriptor Range => _catalog.Snapshot.FindKeyspace("shop")!.Ranges[0];
+
+    [Fact]
+    public void The_highest_epoch_wins_over_the_longest_log() =>
+        Assert.Equal("eu2", Assert.Single(Find("eu3 eu4 eu5", On("eu1", 1, 9), On("eu2", 2, 5))).Source!.Replica.Node);
+
+    [Fact]
+    public void A_node_that_is_only_down_still_counts() => Assert.Empty(Find("eu4 eu5", On("eu1"), On("eu2")));
+
+    [Fact]
+    public void A_node_that_is_down_may_have_the_newest_log() =>
+        Assert.StartsWith(
+            "node eu2 is down",
+            Assert.Throws<GrainDbException>(() => Find("eu3 eu4 eu5", On("eu1"))).Message,
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void A_replica_that_has_lost_records_does_not_count() =>
+        Assert.Single(Find("eu4 eu5", On("eu1"), On("eu2"), On("eu3") with { CanVote = false }));
+
+    [Fact]
+    public void A_change_of_voters_needs_both_majorities()
+    {
+        var joint = new RangeConfiguration([Range.On("eu1")!, Range.On("eu4")!, Range.On("eu5")!], Range.Replicas);
+        Assert.Single(Find("eu4 eu5", On("eu1", lsn: 2) with { Configuration = joint }, On("eu2"), On("eu3")));
+    }
+
+    [Fact]
+    public void A_range_whose_split_the_catalog_has_lost_is_replaced() =>
+        Assert.Single(Find("eu4 eu5", On("eu1") with { Generation = 2 }, On("eu2"), On("eu3")));
+
+    [Fact]
+    public void Another_last_record_is_another_plan() =>
+        Assert.NotEqual(
+            RecoveryPlan.DigestOf(Find("eu2 eu3 eu4 eu5", On("eu1"))),
+            RecoveryPlan.DigestOf(Find("eu2 eu3 eu4 eu5", On("eu1", lsn: 2)))
+        );
+
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(false, true, false)]
+    [InlineData(true, true, true)]
+    public void A_commit_is_torn_unless_its_anchor_can_still_decide_an_intent(
+        bool isSettled,
+        bool hasIntent,
+        bool isTorn
+    )
+    {
+        var id = new TransactionId(new(1), 1);
+        TransactionPart[] parts =
+        [
+            new(id, "bank", IsLost: false, IsAnchor: true),
+            new(id, "shop", IsLost: true, IsAnchor: false),
+        ];
+        var stranded = new StrandedRange(Range, [], On("eu1"))
+        {
+            Content = new(0, default, [], hasIntent ? [id] : [], []),
+        };
+        Assert.Equal(isTorn, RangeRecovery.FindTorn([stranded], [new([], [], isSettled ? parts[..1] : parts)]).Any());
+    }
+
+    private ReplicaRemains On(string node, ulong epoch = 1, ulong lsn = 1) =>
+        new(Range.Id, Range.On(node)!, new(epoch), new(lsn), default, new(Range.Replicas, []), CanVote: true, []);
+
+    private List<StrandedRange> Find(string lost, params ReplicaRemains[] remains) =>
+        new RecoveryPlan(
+            _catalog.Snapshot,
+            new(lost.Split(' '), null),
+            remains.ToDictionary(
+                each => each.Replica.Node,
+                each => new NodeReport("", [new() { Range = each.Holder, Replica = each.Replica.Id }])
+            )
+        ).FindStranded(remains.ToLookup(each => each.Holder));
+}
