@@ -1,15 +1,11 @@
 using System.Buffers.Text;
-using System.Text;
-using System.Text.Unicode;
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Regions;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Recovery;
-using GrainDb.Interfaces.Regions;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Recovery;

@@ -1,4 +1,3 @@
-using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 

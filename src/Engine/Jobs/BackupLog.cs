@@ -1,5 +1,4 @@
 using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Jobs;

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

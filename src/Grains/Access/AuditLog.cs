@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Keyspaces;
-using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;

@@ -10,7 +10,6 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Grains.Backups;
 

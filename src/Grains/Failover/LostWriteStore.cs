@@ -6,7 +6,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Transactions;

@@ -5,7 +5,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
-using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;

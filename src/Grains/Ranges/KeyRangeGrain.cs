@@ -71,9 +71,12 @@ internal sealed class KeyRangeGrain(
         {
             return TResult.Failed(exception.Failure);
         }
-        catch (LeaderReplacedException exception)
+        catch (LeaderReplacedException)
         {
-            throw new TimeoutException(exception.Message); // a type that every caller can read
+#pragma warning disable MA0054 // other callers cannot read that type
+
+            throw new TimeoutException($"the leader of range {Range} was replaced");
+#pragma warning restore MA0054
         }
     }
 

@@ -3,7 +3,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
-using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

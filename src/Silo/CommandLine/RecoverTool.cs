@@ -52,7 +52,8 @@ internal static class RecoverTool
         catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
         {
             throw new StartRefusedException(
-                $"recover: the catalog of node {node} is unusable; try another node: {exception.Message}"
+                $"recover: the catalog of node {node} is unusable; try another node",
+                exception
             );
         }
     }

@@ -1,9 +1,7 @@
 using System.Net;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Api.Tests.Serving;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Recovery;
-using GrainDb.Interfaces.Regions;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Api.Tests.Recovery;

@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Eventual;

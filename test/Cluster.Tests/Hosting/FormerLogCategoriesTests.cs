@@ -1,5 +1,4 @@
 using GrainDb.Engine.Jobs;
-using GrainDb.Grains.Jobs;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using System.Reflection;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Time;
@@ -14,7 +13,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Transactions;
@@ -133,7 +131,7 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
         {
             ((FailingFiles)files).Left = ++attempts;
             last = Record.Exception(() => catalog.Recover(plan));
-        } while (last is TimeoutException or null);
+        } while (last is null || ((FailingFiles)files).Left < 0);
 
         Assert.True(attempts > 20);
         Assert.Contains("already the only voter", last.Message, StringComparison.Ordinal);
@@ -184,7 +182,7 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
     {
         private readonly NativeFileSystem _files = new();
 
-        /// <summary>All calls after so many fail, with an exception that no caller handles.</summary>
+        /// <summary>All calls after so many fail.</summary>
         public int Left { get; set; } = int.MaxValue;
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>

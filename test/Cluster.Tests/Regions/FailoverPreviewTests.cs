@@ -1,5 +1,4 @@
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Grains.Failover;
 using GrainDb.Interfaces.Regions;
 
 namespace GrainDb.Cluster.Tests.Regions;

@@ -4,7 +4,6 @@ using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Topology;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 

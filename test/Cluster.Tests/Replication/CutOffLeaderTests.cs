@@ -3,7 +3,6 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;

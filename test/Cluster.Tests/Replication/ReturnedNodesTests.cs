@@ -2,7 +2,6 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Jobs;
-using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Replication;

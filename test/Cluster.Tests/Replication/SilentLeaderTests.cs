@@ -1,9 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Records;
 using GrainDb.Grains.Meta;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 

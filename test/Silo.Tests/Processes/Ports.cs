@@ -1,11 +1,3 @@
-using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
-using GrainDb.Silo.Trust;
-using Xunit;
-
 namespace GrainDb.Silo.Tests.Processes;
 
 /// <summary>Free ports for the process of one node.</summary>

@@ -1,12 +1,7 @@
 using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
-using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Silo.Tests.Membership;
-using GrainDb.Silo.Trust;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
