@@ -20,21 +20,22 @@ public sealed class ControlTests
         );
 
     [Theory]
-    [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
-    [InlineData(nameof(ControlFaults.CountSeconds), 2, "a paused node suspects")]
-    [InlineData(nameof(ControlFaults.NeverStepDown), 4, "does not serve within")]
-    [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 4, "does not serve within")]
+    [InlineData(nameof(ControlFaults.IgnoreDrain), 2, "campaigns while it drains")]
+    [InlineData(nameof(ControlFaults.CountSeconds), 9, "a paused node suspects")]
+    [InlineData(nameof(ControlFaults.NeverStepDown), 50, "does not serve within")]
+    [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 16, "does not serve within")]
     [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]
     [InlineData(nameof(ControlFaults.StaleCatalog), 2, "than one handover")]
-    [InlineData(nameof(ControlFaults.NoBackoff), 1, "twice in one back-off")]
-    [InlineData(nameof(ControlFaults.NoTransferGrace), 2, "against its transferee")]
-    [InlineData(nameof(ControlFaults.RefuseAtOnce), 3, "fails without a fault")]
+    [InlineData(nameof(ControlFaults.NoBackoff), 2, "twice in one back-off")]
+    [InlineData(nameof(ControlFaults.NoTransferGrace), 1, "against its transferee")]
+    [InlineData(nameof(ControlFaults.RefuseAtOnce), 4, "fails without a fault")]
     [InlineData(nameof(ControlFaults.DeleteBeforeCommit), 3, "deletes a voter")]
-    [InlineData(nameof(ControlFaults.SplitInMemory), 3, "of healing: a split")]
-    [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 3, "of healing: a split")]
+    [InlineData(nameof(ControlFaults.SplitInMemory), 20, "of healing: a split")]
+    [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 4, "of healing: a split")]
     [InlineData(nameof(ControlFaults.UnconditionalCatalog), 3, "is used twice")]
-    [InlineData(nameof(ControlFaults.AnySource), 3, "that a remaining voter has")]
+    [InlineData(nameof(ControlFaults.AnySource), 75, "that a remaining voter has")]
     [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
+    [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 13, "reading all keys")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
         var list = error == nameof(FailoverFaults.CutAboveIntent) ? typeof(FailoverFaults) : typeof(ControlFaults);

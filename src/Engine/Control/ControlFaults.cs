@@ -28,6 +28,8 @@ internal static class ControlFaults
         RefuseAtOnce = new(),
         // A leader deletes the replica that leaves before the new voters are committed.
         DeleteBeforeCommit = new(),
+        // A leader without a majority begins to replace a lost voter.
+        ReplaceWithoutQuorum = new(),
         // Only the leader that began a split knows of it.
         SplitInMemory = new(),
         // Nobody asks for the leader of a range that was split off.

@@ -14,7 +14,7 @@ internal sealed class JobScenarios(ControlCluster cluster)
     {
         cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = _factor });
         _keys.Write(5);
-        return [Move, Split, WriteDuringSplit, CreateAndDelete, Recover];
+        return [Move, Split, WriteDuringSplit, CreateAndDelete, Recover, MislayReplicas];
     }
 
     private void Move()
@@ -99,6 +99,30 @@ internal sealed class JobScenarios(ControlCluster cluster)
         missing.ForEach(key => _keys.Acknowledged.Remove(key));
         End();
         cluster.Expect(cluster.Checks.Listed.IsSupersetOf(missing), "the lost nodes do not list a lost write");
+    }
+
+    /// <summary>Half of the voters or more start without their replicas, and later with them again.</summary>
+    private void MislayReplicas()
+    {
+        End(); // the range is led
+        var range = cluster.Any(_keys.Ranges);
+        var mislaid = range
+            .Nodes.TakeLast((_factor + 1) / 2)
+            .ToDictionary(name => name, name => cluster[name].Machine.Manifest[range.Id]);
+        foreach (var name in mislaid.Keys)
+        {
+            cluster[name].Machine.Manifest.Remove(range.Id);
+            cluster.Restart(name);
+        }
+
+        cluster.Wait(TimeSpan.FromSeconds(10));
+        foreach (var (name, replica) in mislaid)
+        {
+            cluster[name].Machine.Manifest[range.Id] = replica;
+            cluster.Restart(name);
+        }
+
+        End();
     }
 
     private void BeginSplit()

@@ -51,6 +51,7 @@ internal sealed class VoterChanges(
         var move = meta.Current?.FindMove(range);
         if (
             leader.LostVoters is [var lost, ..]
+            && (CanCommit(leader) || ControlFaults.ReplaceWithoutQuorum)
             && nodes.IsUp(lost.Node)
             && !room.HasRefused(lost.Node, range)
             && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
@@ -69,6 +70,14 @@ internal sealed class VoterChanges(
             ? Finishing(leader, DeleteOldAsync)
             : null;
     }
+
+    /// <summary>
+    /// A change that cannot commit must not reach the log. It would need both the lost replica and the new one on the
+    /// same node, so the return of the old disk would no longer help.
+    /// </summary>
+    private bool CanCommit(RangeLeader leader) =>
+        leader is { HasLease: true, Configuration.Voters: var voters }
+        && voters.Except(leader.LostVoters).Count(voter => nodes.IsUp(voter.Node)) * 2 > voters.Length;
 
     private JobStep Finishing(RangeLeader leader, Func<RangeLeader, CancellationToken, Task> run) =>
         new(
