@@ -6,11 +6,11 @@ namespace GrainDb.Engine.Control;
 /// </summary>
 /// <param name="self">The node that judges.</param>
 /// <param name="options">Its times.</param>
-/// <param name="lostAfter">How long a member is dead before it is lost.</param>
+/// <param name="lostAfter">How long a member is dead before it is lost. A host may change that while it runs.</param>
 /// <remarks>
 /// The membership says who is dead: <c>MemberLiveness</c> and <c>SiloClustering</c> in <c>src/Silo</c>.
 /// </remarks>
-internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan lostAfter)
+internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeSpan> lostAfter)
 {
     /// <summary>A driver that runs out of memory may never report the end of a ping.</summary>
     private const int RoundsUntilNextPing = 20;
@@ -113,7 +113,7 @@ internal sealed class NodeHealth(string self, ControlOptions options, TimeSpan l
         {
             Liveness = node switch
             {
-                { DeadSince: { } since } => node.IsListedLost || now - since >= lostAfter
+                { DeadSince: { } since } => node.IsListedLost || now - since >= lostAfter()
                     ? Liveness.Lost
                     : Liveness.Dead,
                 _ when node.Run!.Unanswered > options.RoundsUntilSilent => Liveness.Silent,

@@ -17,7 +17,7 @@ internal sealed partial class HealthMonitor(
 ) : BackgroundLoop(time, logger)
 {
     private readonly Lock _gate = new();
-    private readonly NodeHealth _machine = new(node.Name, options, node.DeadNodeTimeout);
+    private readonly NodeHealth _machine = new(node.Name, options, () => node.DeadNodeTimeout);
     private volatile Published? _published;
 
     /// <summary>Never older than the membership in <see cref="LiveNodes"/>.</summary>

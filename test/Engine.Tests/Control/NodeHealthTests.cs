@@ -7,7 +7,7 @@ public sealed class NodeHealthTests
 {
     private static readonly HashSet<string> None = [];
 
-    private readonly NodeHealth _health = new("a", ControlOptions.Default, lostAfter: TimeSpan.FromSeconds(300));
+    private readonly NodeHealth _health = new("a", ControlOptions.Default, lostAfter: () => TimeSpan.FromSeconds(300));
 
     public NodeHealthTests() => Up(0, "a1", "b1");
 

@@ -39,7 +39,7 @@ internal sealed class ControlNode
         Process = new(cluster.World, Name, random);
         Time = new NodeClock(Process, machine.Clocks, random);
         Timestamps = new(Time, Profile.MaxClockOffset);
-        _health = new(Name, Options, lostAfter: TimeSpan.MaxValue);
+        _health = new(Name, Options, lostAfter: () => TimeSpan.MaxValue);
         (Calls, Replicas, Catalog, Requests) = (new(cluster, this), new(cluster, this), new(cluster, this), new(this));
         Finder = new(Calls, Replicas, Options, Time);
         (_observer, _elections) = (new(Calls, Replicas, Catalog), new(Calls, Catalog, Finder));
