@@ -120,6 +120,8 @@ internal sealed class LeaderFinder
     {
         if (!_nodes.IsUp(node))
             return NodeFacts.Down;
+        if (_nodes.Health[node].IsSilent)
+            return NodeFacts.Silent;
         lock (_gate)
         {
             if (_reports.TryRequest(node, _options.ActionPause, Now))

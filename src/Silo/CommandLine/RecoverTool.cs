@@ -38,9 +38,14 @@ internal static class RecoverTool
             ? ServerOptionsReader.Read(configuration, given, Settings.Region)
             : null;
         if (Founding.TryBeginAnew(data, node, output, time, region))
-            output.WriteLine("On each other node that remains, first delete DATA/NODE/cluster.");
+            output.WriteLine(
+                $"Node {node} needs no --join. On each other node that remains, delete DATA/NODE/cluster, "
+                    + "and give it --join and the new token."
+            );
         catalog.Recover(plan);
-        output.WriteLine($"The catalog is recovered. Start node {node}, then the others, and run: graindb recover");
+        output.WriteLine(
+            $"The catalog is recovered. Start node {node}, then those that remain, and run: graindb recover"
+        );
     }
 
     private static (string Plan, IReadOnlyList<string> Lines) Preview(StoppedCatalog catalog, string node)

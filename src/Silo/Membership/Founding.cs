@@ -123,7 +123,8 @@ internal static class Founding
                 Directory.Delete(cluster.Path, recursive: true);
         }
 
-        Migrate(data, node, output, time, region);
+        Migrate(data, node, TextWriter.Null, time, region);
+        Describe(data, output);
         Directory.Delete(former, recursive: true);
         return true;
     }

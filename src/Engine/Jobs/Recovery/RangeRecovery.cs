@@ -42,6 +42,9 @@ internal sealed class RangeRecovery(
     /// <summary>After this time the preview reads no more sources. The plan does not depend on them.</summary>
     private static readonly TimeSpan CountingTime = TimeSpan.FromSeconds(20);
 
+    /// <summary>Longer than an election, and shorter than a client waits.</summary>
+    private static readonly TimeSpan CatalogTimeout = TimeSpan.FromSeconds(5);
+
     public async Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)
     {
         var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
@@ -153,6 +156,8 @@ internal sealed class RangeRecovery(
     private static IEnumerable<string> Warn(RecoveryPlan plan, List<StrandedRange> stranded)
     {
         yield return LossWarning;
+        if (plan.StarvesPartitions)
+            yield return "Eventual keyspaces serve only the level one until empty nodes take the lost names.";
         yield return "Transactions among the lost writes can be torn. The list names only those that left a trace.";
         if (stranded.Exists(each => each.Source is null))
             yield return "Ranges of which nothing remains begin empty.";
@@ -184,7 +189,13 @@ internal sealed class RangeRecovery(
     /// </summary>
     private async Task<MetaSnapshot> ReadCatalogAsync(CancellationToken cancellationToken)
     {
-        var unrecorded = (await meta.RefreshAsync(cancellationToken)).Splits.Where(split => !split.IsDivided);
+        if (!await meta.TryRefreshAsync(CatalogTimeout, cancellationToken))
+            throw Failed(
+                ErrorCode.Unavailable,
+                "the catalog does not answer. If most of its nodes are lost, stop the others, and first run on one: "
+                    + "graindb recover --data DIR --node NAME --lost NODES"
+            );
+        var unrecorded = view.Current!.Splits.Where(split => !split.IsDivided);
         var uppers = await SurveyAsync(
             unrecorded.SelectMany(
                 split => split.New.Nodes.Where(nodes.IsUp),

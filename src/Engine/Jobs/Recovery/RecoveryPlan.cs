@@ -50,6 +50,13 @@ internal sealed class RecoveryPlan(
             )
             .OrderBy(range => range.Id.Value);
 
+    /// <summary>Whether an eventual partition has no majority on the live nodes.</summary>
+    public bool StarvesPartitions =>
+        snapshot.Ranges.Any(range =>
+            snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Eventual }
+            && range.Nodes.Count(reports.ContainsKey) * 2 <= range.Replicas.Length
+        );
+
     public static string DigestOf(IEnumerable<string> facts) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', facts)))[..8]);
 
