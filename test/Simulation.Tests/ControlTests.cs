@@ -13,6 +13,7 @@ public sealed class ControlTests
         Assert.Empty(
             Enumerable
                 .Range(Effort.FirstSeed, Effort.Of(12, 500))
+                .Append(1122) // a node without a replica searches while a leader hears nobody
                 .AsParallel()
                 .Select(seed => ControlRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
                 .OfType<string>()

@@ -60,8 +60,11 @@ internal sealed record ControlOptions
     /// <summary>A leader that hands over still answers what it has taken, and does so sooner than this.</summary>
     public TimeSpan CallSilence { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long a search outlasts its last caller, and how long it runs with short pauses.</summary>
+    /// <summary>How long a search outlasts its last caller.</summary>
     public TimeSpan SearchTime { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long a search has short pauses. A leader that hears nobody is replaced sooner.</summary>
+    public TimeSpan EagerSearchTime { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>A young search waits so long before each round of reports, and after a lost campaign.</summary>
     public TimeSpan SearchPause { get; init; } = TimeSpan.FromMilliseconds(100);

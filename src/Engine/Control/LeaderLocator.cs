@@ -78,7 +78,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
     {
         // Most searches are for an idle range. Its first node wins at once, and that costs no reports.
         var (age, silent) = (now - search.Since, search.Silent ?? hint.Leader);
-        var pause = age < options.SearchTime ? options.SearchPause : options.ActionPause;
+        var pause = age < options.EagerSearchTime ? options.SearchPause : options.ActionPause;
         var candidate = NextCandidate(search, silent, health);
         var expectsLeader =
             search.MayBeHandedOver
@@ -171,8 +171,8 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
             return true;
         if (search.LostAt is { } lost)
             return now - lost >= (next == asked ? options.ActionPause : pause);
-        return next != asked
-            && (health[asked].Liveness != Liveness.Answering || now - search.AskedAt[asked] > options.ColdTurn);
+        var turn = health[asked].Liveness == Liveness.Answering ? options.ColdTurn : pause;
+        return next != asked && now - search.AskedAt[asked] > turn;
     }
 
     private sealed class Search(ElectionReason reason, TimeSpan since)

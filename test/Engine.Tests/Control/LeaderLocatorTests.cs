@@ -69,6 +69,21 @@ public sealed class LeaderLocatorTests
         Assert.Equal([new LocatorEffect.End(null)], Run(Now + (2 * Options.SearchTime)));
     }
 
+    [Fact]
+    public void A_node_that_hears_nobody_pauses_between_its_requests()
+    {
+        var deaf = new HealthView(
+            Range.Nodes.ToImmutableDictionary(node => node, _ => new NodeVerdict { Liveness = Liveness.Silent })
+        );
+        _locator.Need(Range, LeaderNeed.OfRequest, Now);
+        var effects = Enumerable
+            .Range(0, 100)
+            .Select(tick =>
+                _locator.Step(Range.Id, leadsHere: false, default, deaf, Now + Options.ReportWait + new TimeSpan(tick))
+            );
+        Assert.Single(effects.OfType<LocatorEffect.AskToCampaign>());
+    }
+
     private static NodeReport Leading(ulong epoch) =>
         new(
             "",
