@@ -14,6 +14,7 @@ public sealed class ControlTests
             Enumerable
                 .Range(Effort.FirstSeed, Effort.Of(12, 500))
                 .Append(1122) // a node without a replica searches while a leader hears nobody
+                .Append(1405) // a move that is given up leaves a replica
                 .AsParallel()
                 .Select(seed => ControlRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
                 .OfType<string>()

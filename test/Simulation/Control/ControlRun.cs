@@ -11,6 +11,11 @@ internal static class ControlRun
 
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(60);
 
+    /// <summary>
+    /// A move that was given up can leave a replica. <c>StrayReplicas</c> waits ten minutes for its row.
+    /// </summary>
+    private static readonly TimeSpan StraysGoWithin = TimeSpan.FromMinutes(11);
+
     /// <summary>Returns the first broken property; null if all hold.</summary>
     public static string? One(int seed, Trace trace)
     {
@@ -50,10 +55,20 @@ internal static class ControlRun
             $"a healed, balanced cluster holds an election: {cluster.Campaigns.FirstOrDefault()}"
         );
         cluster.Expect(
-            cluster.HasFailed || cluster.Running.SelectMany(node => node.Replicas.OpenRanges).All(MayStay),
+            cluster.HasFailed || Loaded().All(each => cluster.Catalog.FindRange(each.Range)?.On(each.Node) is null),
             "an idle range stays loaded"
         );
+        cluster.Expect(
+            cluster.HasFailed || cluster.Until(() => !Loaded().Any(), StraysGoWithin),
+            "a replica that no row names stays loaded"
+        );
         return world.Failures.FirstOrDefault();
+
+        IEnumerable<(string Node, RangeId Range)> Loaded() =>
+            cluster.Running.SelectMany(
+                node => node.Replicas.OpenRanges.Where(range => !MayStay(range)),
+                (node, range) => (node.Name, range)
+            );
 
         bool MayStay(RangeId range) =>
             range == RangeId.Meta
