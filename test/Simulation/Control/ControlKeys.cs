@@ -16,8 +16,6 @@ internal sealed class ControlKeys(ControlCluster cluster)
 
     public Dictionary<string, Timestamp> Acknowledged { get; } = [];
 
-    public List<Failure> Failures { get; } = [];
-
     public IReadOnlyList<RangeDescriptor> Ranges => cluster.Catalog.FindKeyspace(Keyspace)!.Ranges;
 
     public byte[] NewKey(char? first = null) =>
@@ -26,8 +24,10 @@ internal sealed class ControlKeys(ControlCluster cluster)
     public void Acknowledge(byte[] key, Timestamp version) => Acknowledged[Encoding.UTF8.GetString(key)] = version;
 
     /// <summary>Begins writes with short pauses, and does not wait for them.</summary>
-    public void Write(int count, string? through = null)
+    /// <returns>The list that gets their failures.</returns>
+    public List<Failure> Write(int count, string? through = null)
     {
+        var failures = new List<Failure>();
         for (; count > 0; count--)
         {
             var key = NewKey();
@@ -35,12 +35,14 @@ internal sealed class ControlKeys(ControlCluster cluster)
             {
                 var result = await node.Requests.PutAsync(Keyspace, key, Timeout);
                 if (result.Failure is { } failure)
-                    Failures.Add(failure);
+                    failures.Add(failure);
                 else
                     Acknowledge(key, result.Version);
             });
             cluster.WaitUpTo(0.1);
         }
+
+        return failures;
     }
 
     /// <summary>Reads all acknowledged keys, and returns those that are gone.</summary>

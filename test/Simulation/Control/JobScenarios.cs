@@ -43,14 +43,10 @@ internal sealed class JobScenarios(ControlCluster cluster)
 
     private void WriteDuringSplit()
     {
-        _keys.Failures.Clear();
         BeginSplit();
-        _keys.Write(15);
+        var failures = _keys.Write(15);
         End();
-        cluster.Expect(
-            _keys.Failures is [],
-            $"a request fails without a fault: {_keys.Failures.FirstOrDefault()?.Detail}"
-        );
+        cluster.Expect(failures is [], $"a request fails without a fault: {failures.FirstOrDefault()?.Detail}");
     }
 
     /// <summary>Two nodes change the catalog at once. Nobody repeats a request whose node has died.</summary>
