@@ -11,7 +11,7 @@ namespace GrainDb.Interfaces.Recovery;
 /// </summary>
 public interface IRecovery
 {
-    /// <summary>Tells what a recovery would do. Changes nothing.</summary>
+    /// <summary>Tells what a recovery would do. It changes no data, but may record a split that has happened.</summary>
     Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken);
 
     /// <summary>Carries a preview's plan out. Repeating the call returns the same operation.</summary>
