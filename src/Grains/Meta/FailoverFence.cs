@@ -26,10 +26,12 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
 
     /// <summary>
     /// The newest failover, unless this node has acted on it; otherwise null. A node in any region may have coordinated
-    /// a lost commit.
+    /// a lost commit, but not one that has known of the failover since its start.
     /// </summary>
     public FailoverRow? FindUnanswered(MetaSnapshot snapshot) =>
-        snapshot.Failovers is [.., var last] && last.Id != _actedOn ? last : null;
+        snapshot.Failovers is [.., var last] && last.Id != _actedOn && last.Id != meta.FailoverBeforeStart
+            ? last
+            : null;
 
     /// <summary>This node leads none of the old ranges any more, and has dropped their decisions.</summary>
     public void NoteActedOn(FailoverRow failover) => _actedOn = failover.Id;

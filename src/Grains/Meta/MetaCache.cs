@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
@@ -70,6 +71,11 @@ internal sealed class MetaCache : ICatalog
     public MetaSnapshot? Current => _current;
 
     /// <summary>
+    /// The newest failover in this node's first view. The node has never acted on a view from before it.
+    /// </summary>
+    public string? FailoverBeforeStart { get; private set; }
+
+    /// <summary>
     /// Whether the view is of a catalog that a recovery has replaced. Their versions cannot be compared.
     /// </summary>
     public bool IsSuperseded => _current is { } current && IsBeforeRecovery(current);
@@ -133,7 +139,7 @@ internal sealed class MetaCache : ICatalog
                 ref _confirmedAt,
                 _time.GetTimestamp() - (long)(age.TotalSeconds * _time.TimestampFrequency)
             );
-            _current = snapshot;
+            Show(snapshot);
         }
 
         Remember(snapshot);
@@ -332,7 +338,7 @@ internal sealed class MetaCache : ICatalog
                 _rows = (snapshot.Version, snapshot.Regions.Count > 1 ? rows : []);
                 Keep(snapshot); // first, so that no restart takes this node back behind what it has acted on
                 lock (_lock)
-                    _current = snapshot.Version < _current?.Version ? _current : snapshot;
+                    Show(snapshot.Version < _current?.Version ? _current : snapshot);
             }
 
             Volatile.Write(ref _confirmedAt, began);
@@ -344,6 +350,14 @@ internal sealed class MetaCache : ICatalog
             lock (_lock)
                 _refresh = null;
         }
+    }
+
+    [MemberNotNull(nameof(_current))]
+    private void Show(MetaSnapshot snapshot)
+    {
+        if (_current is null && snapshot.Failovers is [.., var last])
+            FailoverBeforeStart = last.Id;
+        _current = snapshot;
     }
 
     private bool IsBeforeRecovery(MetaSnapshot snapshot) =>

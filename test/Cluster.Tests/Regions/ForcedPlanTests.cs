@@ -289,6 +289,15 @@ public sealed class ForcedPlanTests
     }
 
     [Fact]
+    public async Task A_node_that_starts_after_a_failover_shares_transactions_at_once()
+    {
+        Switch();
+        await _node.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+
+        Assert.Null(FenceOfOldHome().CheckSharing(View, View.FindRange(new(2))!));
+    }
+
+    [Fact]
     public void What_began_in_the_old_home_before_it_saw_the_switch_does_not_go_on()
     {
         var fence = FenceOfOldHome();

@@ -81,7 +81,7 @@ internal sealed class RangeRecovery(
             stranded,
             stranded.Exists(plan.MayStillServe),
             [.. FindTorn(stranded, losses).Take(FailoverSurveys.MaxTorn)],
-            [.. Warn(plan, stranded), .. ForcedFailover.WarnOfCutAnswers(losses)]
+            [.. Warn(plan, stranded), .. WarnOfUnread(stranded), .. ForcedFailover.WarnOfCutAnswers(losses)]
         );
     }
 
@@ -179,6 +179,11 @@ internal sealed class RangeRecovery(
         if (stranded.Exists(each => SystemKeyspaces.HasSagas(each.Range.Keyspace)))
             yield return "Sagas that were under way wait for an operator.";
     }
+
+    private static string[] WarnOfUnread(List<StrandedRange> stranded) =>
+        stranded.Count(each => each is { Source: not null, Content: null }) is > 0 and var unread
+            ? [$"The sources of {unread} ranges were not read in time. Their torn transactions are not listed."]
+            : [];
 
     private static Timestamp LastOf(List<StrandedRange> stranded) => stranded.Max(each => each.Source?.Last ?? default);
 
