@@ -4,6 +4,7 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -311,7 +312,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     private void ApplyWrite(KeyWrite write, Timestamp commit)
     {
         var length = StoredValue.LengthOf(write);
-        var stored = ArrayPool<byte>.Shared.Rent(length);
+        var stored = LogBuffers.Rent(length);
         StoredValue.Write(write, stored);
         _replica.Store.Apply(
             write.Key.Span,
@@ -320,6 +321,6 @@ internal sealed class ProposalQueue(Leadership leadership)
             RangeWriteCodec.ExpiresAt(write, commit),
             stored.AsSpan(0, length)
         );
-        ArrayPool<byte>.Shared.Return(stored);
+        LogBuffers.Return(stored);
     }
 }

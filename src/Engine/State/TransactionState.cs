@@ -1,6 +1,6 @@
-using System.Buffers;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
@@ -291,11 +291,11 @@ internal sealed class TransactionState(RangeCapacity capacity)
             return;
         }
 
-        var bytes = ArrayPool<byte>.Shared.Rent(StoredValue.MaxOriginBytes + stored.Length);
+        var bytes = LogBuffers.Rent(StoredValue.MaxOriginBytes + stored.Length);
         var length = StoredValue.WriteOrigin(from, bytes);
         stored.CopyTo(bytes.AsSpan(length));
         store.Apply(key, commit, tombstone, expiresAt, bytes.AsSpan(0, length + stored.Length));
-        ArrayPool<byte>.Shared.Return(bytes);
+        LogBuffers.Return(bytes);
     }
 
     /// <summary>No key is empty, so an empty one stands for none.</summary>

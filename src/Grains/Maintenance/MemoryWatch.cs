@@ -90,6 +90,9 @@ internal sealed class MemoryWatch(
     /// </summary>
     private void LookAtHeap()
     {
+        // Pools give up their idle arrays only after a collection has counted them, so a second one must confirm it.
+        if (!_memory.IsHeapFull && IsNearLimit(GC.GetGCMemoryInfo(GCKind.FullBlocking)))
+            GC.Collect();
         var (blocking, background) = (GC.GetGCMemoryInfo(GCKind.FullBlocking), GC.GetGCMemoryInfo(GCKind.Background));
         _memory.IsHeapFull =
             blocking.Index > background.Index ? IsNearLimit(blocking) : _memory.IsHeapFull && IsNearLimit(background);

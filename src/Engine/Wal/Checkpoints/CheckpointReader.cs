@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -87,7 +87,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            LogBuffers.Return(buffer);
         }
     }
 
@@ -110,7 +110,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            LogBuffers.Return(buffer);
         }
     }
 
@@ -231,7 +231,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            LogBuffers.Return(buffer);
         }
 
         return position == file.Length - CheckpointFooter.Bytes ? "" : "the blocks do not end at the footer";
@@ -256,8 +256,8 @@ public sealed class CheckpointReader : IDisposable
         length = (int)announced;
         if (buffer.Length < length)
         {
-            ArrayPool<byte>.Shared.Return(buffer);
-            buffer = ArrayPool<byte>.Shared.Rent(length);
+            LogBuffers.Return(buffer);
+            buffer = LogBuffers.Rent(length);
         }
 
         var block = buffer.AsSpan(0, length);

@@ -1,4 +1,4 @@
-using System.Buffers;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -170,7 +170,7 @@ public sealed class WalBatch : IDisposable
         var buffer = _buffer;
         _buffer = [];
         if (buffer.Length > 0)
-            ArrayPool<byte>.Shared.Return(buffer);
+            LogBuffers.Return(buffer);
     }
 
     private void Accept(int encodedBytes, Lsn lsn, Epoch epoch, Timestamp timestamp)
@@ -190,12 +190,12 @@ public sealed class WalBatch : IDisposable
         var needed = _end + bytes;
         if (needed <= _buffer.Length)
             return;
-        var larger = ArrayPool<byte>.Shared.Rent(
+        var larger = LogBuffers.Rent(
             Math.Max(Math.Max(needed, InitialBytes), (int)Math.Min(_buffer.Length * 2L, MaxBytes))
         );
         _buffer.AsSpan(0, Math.Min(_end, _buffer.Length)).CopyTo(larger);
         if (_buffer.Length > 0)
-            ArrayPool<byte>.Shared.Return(_buffer);
+            LogBuffers.Return(_buffer);
         _buffer = larger;
     }
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;
@@ -54,7 +55,7 @@ internal sealed class EncodedReader(IWalFile file, SegmentSpan span) : IDisposab
         return true;
     }
 
-    public void Dispose() => ArrayPool<byte>.Shared.Return(_window);
+    public void Dispose() => LogBuffers.Return(_window);
 
     private ReadOnlySpan<byte> ReadRecord(long position, long end)
     {
@@ -72,8 +73,8 @@ internal sealed class EncodedReader(IWalFile file, SegmentSpan span) : IDisposab
         {
             if (_window.Length < Math.Max(count, WindowBytes))
             {
-                ArrayPool<byte>.Shared.Return(_window);
-                _window = ArrayPool<byte>.Shared.Rent(Math.Max(count, WindowBytes));
+                LogBuffers.Return(_window);
+                _window = LogBuffers.Rent(Math.Max(count, WindowBytes));
             }
 
             _windowStart = position;

@@ -1,4 +1,4 @@
-using System.Buffers;
+using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Wal;
@@ -106,7 +106,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         var length = file.Length;
         if (length > MaxSegmentFileBytes)
             throw new WalCorruptionException(path, 0, $"the file has {length} bytes, more than the largest segment");
-        var buffer = ArrayPool<byte>.Shared.Rent((int)length);
+        var buffer = LogBuffers.Rent((int)length);
         try
         {
             var bytes = buffer.AsMemory(0, (int)length);
@@ -126,7 +126,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            LogBuffers.Return(buffer);
         }
     }
 

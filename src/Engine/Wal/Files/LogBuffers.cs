@@ -1,0 +1,23 @@
+using System.Buffers;
+
+namespace GrainDb.Engine.Wal.Files;
+
+/// <summary>
+/// Lends the buffers of logs and checkpoints. The shared pool keeps an array of each size for each thread, which for
+/// large ones adds up to a fifth of a small heap. So these come from a pool that keeps few.
+/// </summary>
+internal static class LogBuffers
+{
+    private const int MaxSharedBytes = 128 << 10;
+
+    private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(
+        maxArrayLength: 4 << 20,
+        maxArraysPerBucket: 2
+    );
+
+    public static byte[] Rent(int bytes) => PoolOf(bytes).Rent(bytes);
+
+    public static void Return(byte[] buffer) => PoolOf(buffer.Length).Return(buffer);
+
+    private static ArrayPool<byte> PoolOf(int bytes) => bytes <= MaxSharedBytes ? ArrayPool<byte>.Shared : Large;
+}
