@@ -160,6 +160,10 @@ public static class GrainDbNode
         services.AddSingleton<IdleGarbage>();
         services.AddPart<RangeMaintenance>();
         services.AddPart<DueCheckpoints>();
+        services.AddPart<RunFlushes>();
+        services.AddPart<RunMerges>();
+        services.AddPart<RunScrub>();
+        services.AddPart<DamagedPartitions>();
         services.AddPart<DatabaseMembership>();
         return silo;
     }

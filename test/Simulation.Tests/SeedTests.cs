@@ -176,6 +176,22 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void No_seed_with_data_on_disk_breaks_a_promise()
+    {
+        var (seeds, work) = (Effort.Of(6, 150), default(RunWork));
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
+        {
+            var result = Run.One(seed, new RunOptions { OnDisk = true, Scenario = Scenario.None }, Trace.None);
+            Assert.True(result.Violations is [], $"seed {seed}: {string.Join('\n', result.Violations)}");
+            work += result.RunWork;
+        }
+
+        Progress.Exceeds(seeds * 10, work.Flushes, "tables were flushed");
+        Progress.Exceeds(seeds, work.Merges, "runs were merged");
+        Progress.Exceeds(seeds * 10, work.Fetches, "reads needed the disk");
+    }
+
+    [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var seeds = Effort.Of(5, 150);

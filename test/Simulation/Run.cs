@@ -44,6 +44,8 @@ internal sealed record RunResult(
 
     /// <summary>Attempts of plain writes that were refused for lack of memory.</summary>
     public int RefusedForMemory { get; init; }
+
+    public RunWork RunWork { get; init; }
 }
 
 /// <summary>
@@ -67,7 +69,11 @@ internal static class Run
             .Draw(world.NewRandom("profile"), options)
             .WithAnyTransfers(world.NewRandom("transfers"))
             .WithAnyBounds(world.NewRandom("bounds"), options);
-        profile = profile with { Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")) };
+        profile = profile with
+        {
+            Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
+            HasRuns = options.OnDisk ?? (profile.Scenario == Scenario.None && world.NewRandom("runs").Next(3) == 0),
+        };
         var cluster = new SimulatedCluster(world, profile);
         var clients = Enumerable
             .Range(1, profile.Clients)
@@ -117,6 +123,7 @@ internal static class Run
                 () =>
                     AreDone()
                     && cluster.Catalog.Notes.Count == 0
+                    && cluster.Nodes.All(node => node.Runs is not { NeedsScrub: true, Storage.Owners: not [] })
                     && cluster.Ranges.All(range =>
                         Resting(cluster, range) is { } leader
                         && feeds.TrueForAll(feed => feed.CompleteUpTo >= leader.Replica.AppliedTimestamp)
@@ -151,6 +158,7 @@ internal static class Run
         )
         {
             Expiries = feeds.Sum(feed => feed.Given.Count(change => change.IsExpiry)),
+            RunWork = cluster.Nodes.Aggregate(default(RunWork), (sum, node) => sum + (node.Runs?.Work ?? default)),
             ReadsAtReaders = bounded?.AtReaders ?? 0,
             RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };
@@ -184,7 +192,10 @@ internal static class Run
             && applied == leader.Replica.Log.LastLsn
             && configuration.Voters.All(voter =>
                 cluster.Node(voter.Node).Find(voter.Id)
-                    is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } } replica
+                    is {
+                        IsRecovering: false,
+                        Replica: { IsLoaded: true, UnfinishedSplit: null, HasDamagedRun: false }
+                    } replica
                 && replica.Replica.AppliedLsn == applied
             )
             ? leader
@@ -237,7 +248,7 @@ internal static class Run
     private static IReadOnlyList<KeyVersion> Versions(RangeReplica replica, string key)
     {
         var versions = new List<Engine.Mvcc.MvccVersion>();
-        replica.Store.History(Encoding.UTF8.GetBytes(key), int.MaxValue, versions);
+        SimulatedRuns.History(replica, Encoding.UTF8.GetBytes(key), versions);
         return
         [
             .. versions.Select(version => new KeyVersion(

@@ -32,6 +32,9 @@ internal sealed record RunOptions
     /// <summary>Whether bounds are tiny; null for in some runs.</summary>
     public bool? TinyBounds { get; init; }
 
+    /// <summary>Whether nodes move versions to tiny runs; null for in some runs that follow no scenario.</summary>
+    public bool? OnDisk { get; init; }
+
     /// <summary>Whether a client reads histories of keys; null for in some runs.</summary>
     public bool? Histories { get; init; }
 
@@ -39,14 +42,15 @@ internal sealed record RunOptions
     public bool? Expiries { get; init; }
 
     /// <summary>
-    /// The same without tiny bounds, tiny memory, histories and expiries, unless they were asked for. For a seed
-    /// that is known to show something else.
+    /// The same without tiny bounds, tiny memory, data on disk, histories and expiries, unless they were asked for. For
+    /// a seed that is known to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with
         {
             TinyBounds = TinyBounds ?? false,
             Histories = Histories ?? false,
+            OnDisk = OnDisk ?? false,
             Expiries = Expiries ?? false,
             TinyMemory = TinyMemory ?? false,
         };

@@ -19,6 +19,9 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
     public IReadOnlyList<string> Warnings =>
         [
             .. Nodes.Select(node => node.MemoryFull).OfType<string>(),
+            .. Nodes
+                .Where(node => node.Storage?.DamagedReplicas > 0)
+                .Select(node => $"node {node.Name} has damaged runs, which wait for a sound copy"),
             .. SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings))),
         ];
 }

@@ -62,6 +62,7 @@ internal sealed class StatusVerb()
                 context.Output.Line("With fewer than three nodes, the loss of one can lose data.");
             answers[0].Items("warnings").ForEach(warning => context.Output.Line($"Warning: {warning}"));
             PrintNodes(context.Output, nodes);
+            PrintStorage(context.Output, nodes);
             PrintRanges(context.Output, unhealthyRanges, judge);
             if (operations.Count > 0)
                 context.Output.Line();
@@ -105,6 +106,43 @@ internal sealed class StatusVerb()
                 node.Text("http"),
                 node.Text("version")
             );
+    }
+
+    private static void PrintStorage(Output output, List<JsonElement> nodes)
+    {
+        nodes = nodes.FindAll(node => node.Member("storage") is { ValueKind: JsonValueKind.Object });
+        if (nodes.Count == 0)
+            return;
+        output.Line();
+        using var table = output.Table(
+            "NODE",
+            "MEMORY",
+            "CACHE",
+            "BUDGET",
+            "RUNS",
+            "DISK FREE",
+            "CACHE HITS",
+            "MERGES WAITING"
+        );
+        foreach (var node in nodes)
+        {
+            var storage = node.GetProperty("storage");
+            var (hits, misses) = (Number("cacheHits"), Number("cacheMisses"));
+            table.Add(
+                node.Text("name"),
+                Size("memoryBytes"),
+                Size("cacheBytes"),
+                Size("budgetBytes"),
+                Size("runBytes"),
+                Size("freeDiskBytes"),
+                hits + misses == 0 ? "-" : $"{100 * hits / (hits + misses)} %",
+                storage.Text("waitingMerges")
+            );
+
+            long Number(string name) => storage.GetProperty(name).GetInt64();
+
+            string Size(string name) => Shown.Size(Number(name));
+        }
     }
 
     private static void PrintRanges(Output output, List<JsonElement> ranges, RangeHealth judge)

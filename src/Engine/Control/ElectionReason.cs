@@ -39,7 +39,7 @@ internal enum ElectionReason
     /// <summary>A forced failover or a recovery created the range.</summary>
     Failover,
 
-    /// <summary>A replica is lost, or lacks records.</summary>
+    /// <summary>A replica is lost or damaged, or lacks records.</summary>
     Repair,
 
     /// <summary>The idle range has old versions to collect.</summary>

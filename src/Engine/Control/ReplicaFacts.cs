@@ -24,10 +24,13 @@ internal sealed record ReplicaFacts
     /// <summary>A leader's disk is full.</summary>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>A leader has a damaged run, which it can get repaired only as a follower.</summary>
+    public bool IsDamaged { get; init; }
+
     /// <summary>A follower whose leader is silent has no memory to apply records.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>A leader's followers that have all records, and room on their disks.</summary>
+    /// <summary>A leader's followers that have all records, sound runs, and room on their disks.</summary>
     public ReplicaDescriptor[] CaughtUp { get; init; } = [];
 
     /// <summary>Those of <see cref="CaughtUp"/> whose memory is full.</summary>
@@ -70,6 +73,7 @@ internal sealed record ReplicaFacts
             State = LeaderState.Leading,
             Voters = configuration.Voters,
             IsDiskFull = leader.FullReason is not null,
+            IsDamaged = leader.Replica.HasDamagedRun,
             CaughtUp = caughtUp,
             WithFullMemory = Array.FindAll(caughtUp, member => leader.IsMemoryFull(member.Id)),
         };

@@ -11,6 +11,7 @@ internal static class Transferees
         var (node, reason) = facts switch
         {
             { Replica.IsDiskFull: true } => (FindWithRoom(facts), ElectionReason.LeaderFull),
+            { Replica.IsDamaged: true } => (FindWithRoom(facts), ElectionReason.Repair),
             { MoveTarget: { } target } => (FindStaying(facts, target, mustWait), ElectionReason.Move),
             _ => (FindPreferred(facts, mustWait), ElectionReason.Preferred),
         };

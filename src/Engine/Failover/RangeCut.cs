@@ -103,18 +103,19 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
         return TryFill(
             successor,
             Timestamp.Later(BeginsAt, IsWhole ? reader.Replica.Log.LastTimestamp : default),
+            reader.Replica.NeedsRunsForCopy(),
             into => Copy(reader.Replica, into, cancellationToken)
         );
     }
 
     /// <summary>The same for a range of which nothing remains.</summary>
     internal bool TryFillEmpty(ReplicaAcceptor successor) =>
-        TryFill(successor, BeginsAt, into => Write(Cut(new TransactionState()), into));
+        TryFill(successor, BeginsAt, asRuns: false, into => Write(Cut(new TransactionState()), into));
 
-    private static bool TryFill(ReplicaAcceptor successor, Timestamp above, Action<BlockWriter> write)
+    private static bool TryFill(ReplicaAcceptor successor, Timestamp above, bool asRuns, Action<BlockWriter> write)
     {
         successor.Replica.Clock.Restore(above);
-        return successor.TryFill(Lsn.Zero.Next, Epoch.Zero.Next, above, successor.Configuration, into =>
+        return successor.TryFill(Lsn.Zero.Next, Epoch.Zero.Next, above, successor.Configuration, asRuns, (into, _) =>
         {
             write(into);
             return true;
@@ -136,19 +137,11 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
         TransactionStateCapture transactions;
         lock (reader.Gate)
             transactions = Cut(reader.Transactions);
-        var block = new ArrayBufferWriter<byte>(BlockBytes);
+
         foreach (var (rows, threshold) in VersionPages.Read(reader, Range, Timestamp.Zero, UpTo))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var page = new MvccStore();
-            foreach (var (key, version) in rows)
-                page.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
-            page.SetGcThreshold(threshold);
-            for (var cursor = page.BeginCheckpoint(); !cursor.IsComplete; block.ResetWrittenCount())
-            {
-                page.WriteSlice(cursor, block, BlockBytes);
-                into(block.WrittenSpan);
-            }
+            into(CheckpointBlockWriter.Encode(rows, threshold));
         }
 
         Write(transactions, into);

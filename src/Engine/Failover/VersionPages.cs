@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Failover;
 
-/// <summary>Walks over the versions of a replica, and holds its gate for one page at a time.</summary>
+/// <summary>Walks over the versions of a replica, one page at a time. Blocks; call it without the gate.</summary>
 internal static class VersionPages
 {
     /// <summary>
@@ -24,23 +24,23 @@ internal static class VersionPages
         for (ChangeCursor? next = ChangeCursor.AtStart(range.Start); next is { } cursor; )
         {
             var rows = new List<MvccRow>();
-            Timestamp threshold;
-            lock (replica.Gate)
-            {
-                threshold = replica.Store.GcThreshold;
-                var request = new RangeExport(
-                    cursor.Key,
-                    cursor.Timestamp,
-                    after,
-                    upTo,
-                    ChangesOnly: after >= threshold,
-                    range.Generation
-                );
-                next = replica.Store.Export(request, range.End, VersionBlock.TargetBytes, rows);
-            }
+            (next, var readAt) = replica.Walk(
+                (versions, threshold) =>
+                {
+                    var request = new RangeExport(
+                        cursor.Key,
+                        cursor.Timestamp,
+                        after,
+                        upTo,
+                        ChangesOnly: after >= threshold,
+                        range.Generation
+                    );
+                    return (versions.Export(request, range.End, VersionBlock.TargetBytes, rows), threshold);
+                }
+            );
 
             rows.RemoveAll(row => row.Version.Timestamp <= after);
-            yield return (rows, threshold);
+            yield return (rows, readAt);
         }
     }
 

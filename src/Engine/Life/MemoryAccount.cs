@@ -11,6 +11,8 @@ public sealed class MemoryAccount(MemoryGuard guard, MemoryPart part)
     /// <summary>The bytes that count now, without a reservation.</summary>
     public long Bytes { get; private set; }
 
+    internal bool HasReservation => _reserved > 0;
+
     /// <summary>Counts so many bytes from now on. Takes no lock, and allocates nothing.</summary>
     public void Set(long bytes)
     {

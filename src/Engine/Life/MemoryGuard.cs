@@ -33,8 +33,22 @@ public sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>For replicas that belong to no node's budget. It refuses nothing.</summary>
     public static MemoryGuard Unlimited { get; } = new("", long.MaxValue);
 
-    /// <summary>How much of the budget is used.</summary>
-    public MemoryLevel Level => (MemoryLevel)Volatile.Read(ref _level);
+    /// <summary>How much of the budget is used. A node is not full while flushes help.</summary>
+    public MemoryLevel Level => IsFlushBehind ? MemoryLevel.Tight : CountedLevel;
+
+    /// <summary>
+    /// Whether tables have outgrown the budget, and flushes are about to make room. Writes wait for that.
+    /// </summary>
+    internal bool IsFlushBehind => CountedLevel >= MemoryLevel.Full && IsFlushHelping && !_isHeapFull;
+
+    /// <summary>False while the node cannot write runs, or something else than tables fills its memory.</summary>
+    internal bool IsFlushHelping { get; set; }
+
+    /// <summary>The level by the sums alone.</summary>
+    internal MemoryLevel CountedLevel => (MemoryLevel)Volatile.Read(ref _level);
+
+    /// <summary>Called when the level rises, under any lock. It must be quick and allocate nothing.</summary>
+    internal Action? LevelRose { get; set; }
 
     /// <summary>The bytes of state at which the node is full.</summary>
     public long BudgetBytes
@@ -139,6 +153,8 @@ public sealed class MemoryGuard(string node, long budgetBytes)
             RetryAfter = RetryAfter,
         };
 
+    internal bool WouldBeTight(long moreBytes) => UsedBytes + moreBytes > BudgetBytes * TightShare;
+
     internal bool TryReserve(long bytes)
     {
         lock (_reserving)
@@ -164,8 +180,12 @@ public sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>Looks again after each change, because another thread may have changed a sum meanwhile.</summary>
     private void Judge()
     {
-        for (var level = Level; NextLevel(level) is var next && next != level; level = Level)
+        for (var level = CountedLevel; NextLevel(level) is var next && next != level; level = CountedLevel)
+        {
             Interlocked.CompareExchange(ref _level, (int)next, (int)level);
+            if (next > level)
+                LevelRose?.Invoke();
+        }
     }
 
     /// <summary>A reservation keeps writes from taking its room, but stops no follower.</summary>

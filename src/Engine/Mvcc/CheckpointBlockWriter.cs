@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Mvcc;
 
@@ -19,12 +20,7 @@ internal static class CheckpointBlockWriter
     )
     {
         var (count, next) = Measure(from, maxBytes);
-        var header = output.GetSpan(CheckpointBlockFormat.HeaderBytes);
-        header[0] = CheckpointBlockFormat.Version;
-        BinaryPrimitives.WriteUInt64LittleEndian(header[1..], cursor.GcThreshold.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(header[9..], cursor.Decided.Value);
-        BinaryPrimitives.WriteInt32LittleEndian(header[17..], count);
-        output.Advance(CheckpointBlockFormat.HeaderBytes);
+        WriteHeader(cursor.GcThreshold, cursor.Decided, count, output);
 
         ReadOnlySpan<byte> key = [];
         var timestamp = 0UL;
@@ -32,7 +28,7 @@ internal static class CheckpointBlockWriter
         for (var index = 0; index < count; index++)
         {
             ref var entry = ref position.Entry;
-            WriteEntry(slabs, entry, key, isFirst: index == 0, timestamp, output);
+            WriteEntry(entry.Key(slabs), entry.ToVersion(slabs), key, isFirst: index == 0, timestamp, output);
             key = entry.Key(slabs);
             timestamp = entry.Timestamp;
             position = Next(position);
@@ -40,6 +36,42 @@ internal static class CheckpointBlockWriter
 
         cursor.Advance(count == 0 ? null : new Separator(key.ToArray(), timestamp), count, complete: next.Leaf is null);
         return next.Leaf is not null;
+    }
+
+    /// <summary>Returns one block with versions that are in order.</summary>
+    public static byte[] Encode(List<MvccRow> rows, Timestamp gcThreshold)
+    {
+        var output = new ArrayBufferWriter<byte>(
+            CheckpointBlockFormat.HeaderBytes
+                + rows.Sum(row =>
+                    CheckpointBlockFormat.MaxEntryOverheadBytes + row.Key.Length + row.Version.Value.Length
+                )
+        );
+        WriteHeader(gcThreshold, decided: Timestamp.Zero, rows.Count, output);
+        for (var index = 0; index < rows.Count; index++)
+        {
+            var previous = index == 0 ? default : rows[index - 1];
+            WriteEntry(
+                rows[index].Key.Span,
+                rows[index].Version,
+                previous.Key.Span,
+                isFirst: index == 0,
+                previous.Version.Timestamp.Value,
+                output
+            );
+        }
+
+        return output.WrittenSpan.ToArray();
+    }
+
+    private static void WriteHeader(Timestamp gcThreshold, Timestamp decided, int count, IBufferWriter<byte> output)
+    {
+        var header = output.GetSpan(CheckpointBlockFormat.HeaderBytes);
+        header[0] = CheckpointBlockFormat.Version;
+        BinaryPrimitives.WriteUInt64LittleEndian(header[1..], gcThreshold.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(header[9..], decided.Value);
+        BinaryPrimitives.WriteInt32LittleEndian(header[17..], count);
+        output.Advance(CheckpointBlockFormat.HeaderBytes);
     }
 
     // The number of entries comes first in the block, so the entries are measured before they are written. The measure
@@ -71,25 +103,24 @@ internal static class CheckpointBlockWriter
     }
 
     private static void WriteEntry(
-        VersionSlabs slabs,
-        in VersionEntry entry,
+        ReadOnlySpan<byte> key,
+        in MvccVersion entry,
         ReadOnlySpan<byte> previousKey,
         bool isFirst,
         ulong previousTimestamp,
         IBufferWriter<byte> output
     )
     {
-        var key = entry.Key(slabs);
         var shared = key.CommonPrefixLength(previousKey);
         var sameKey = !isFirst && shared == key.Length && shared == previousKey.Length;
-        var expiresAt = entry.ExpiresAt(slabs);
+        var expiresAt = entry.ExpiresAt.Value;
 
-        var span = output.GetSpan(CheckpointBlockFormat.MaxEntryOverheadBytes + key.Length + entry.ValueLength);
+        var span = output.GetSpan(CheckpointBlockFormat.MaxEntryOverheadBytes + key.Length + entry.Value.Length);
         var flags =
             (entry.IsTombstone ? CheckpointBlockFormat.Tombstone : 0)
             | (expiresAt != 0 ? CheckpointBlockFormat.Expires : 0)
             | (sameKey ? CheckpointBlockFormat.SameKey : 0)
-            | (entry is { IsTombstone: true, ValueLength: > 0 } ? CheckpointBlockFormat.TombstoneValue : 0);
+            | (entry is { IsTombstone: true, Value.Length: > 0 } ? CheckpointBlockFormat.TombstoneValue : 0);
         span[0] = (byte)flags;
         var length = 1;
         if (!sameKey)
@@ -100,14 +131,14 @@ internal static class CheckpointBlockWriter
             length += key.Length - shared;
         }
 
-        length += Varint.Write(span[length..], Varint.Difference(entry.Timestamp, previousTimestamp));
+        length += Varint.Write(span[length..], Varint.Difference(entry.Timestamp.Value, previousTimestamp));
         if (expiresAt != 0)
-            length += Varint.Write(span[length..], Varint.Difference(expiresAt, entry.Timestamp));
-        if (!entry.IsTombstone || entry.ValueLength > 0)
+            length += Varint.Write(span[length..], Varint.Difference(expiresAt, entry.Timestamp.Value));
+        if (!entry.IsTombstone || entry.Value.Length > 0)
         {
-            length += Varint.Write(span[length..], (ulong)entry.ValueLength);
-            slabs.Values.Span(entry.ValuePage, entry.ValueOffset, entry.ValueLength).CopyTo(span[length..]);
-            length += entry.ValueLength;
+            length += Varint.Write(span[length..], (ulong)entry.Value.Length);
+            entry.Value.Span.CopyTo(span[length..]);
+            length += entry.Value.Length;
         }
 
         output.Advance(length);

@@ -125,7 +125,7 @@ public sealed partial class MvccStore
         return next.Leaf is null ? null : new(next.Entry.Key(_slabs).ToArray(), new(next.Entry.Timestamp));
     }
 
-    private static bool IsWithin(
+    internal static bool IsWithin(
         ReadOnlySpan<byte> key,
         ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end,

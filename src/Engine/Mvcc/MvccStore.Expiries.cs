@@ -10,6 +10,9 @@ public sealed partial class MvccStore
 {
     private ExpiryWindow? _expiries;
 
+    /// <summary>Null while nobody follows expiries.</summary>
+    internal ExpiryWindow? Expiries => _expiries;
+
     /// <summary>Whether any version in memory has an expiry.</summary>
     internal bool HasExpiringVersions => _counters.Expiring > 0;
 
@@ -52,65 +55,6 @@ public sealed partial class MvccStore
         return leaf is not null;
     }
 
-    /// <summary>Adds the remembered expiries of an interval of keys to a selection.</summary>
-    /// <returns>False if some may be missing. The selection is then unusable.</returns>
-    internal bool TryRecentExpiries(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool hasEnd, ChangeSelection into)
-    {
-        if (!HasExpiringVersions)
-            return true;
-        if (_expiries is not { } window || !window.Serves(StartOf(into)))
-            return false;
-        foreach (var (at, key) in window.Between(StartOf(into), into.UpTo.Value))
-        {
-            if (!into.Contains(at) || into.IsCut)
-                return true;
-            if (
-                IsWithin(key.Span, start, end, hasEnd)
-                && into.CountsExpiry(at, key.Span)
-                && FindExpiring(key.Span, at) is { } version
-            )
-                into.Add(ChangeScanner.ExpiryAsChange(_slabs, version.Entry));
-        }
-
-        return into.IsCut || window.Reaches(into.UpTo.Value);
-    }
-
-    /// <summary>
-    /// Whether a key of an interval may have expired in a time interval. Also true if not all expiries of that time are
-    /// remembered.
-    /// </summary>
-    internal bool MayHaveExpiry(
-        ReadOnlySpan<byte> start,
-        ReadOnlySpan<byte> end,
-        bool hasEnd,
-        Timestamp after,
-        Timestamp upTo,
-        ChangeSelection.KeyFilter? filter
-    )
-    {
-        var from = new ExpiryWindow.Place(after.Next.Value, default);
-        if (_expiries is not { } window || !window.Serves(from) || !window.Reaches(upTo.Value))
-            return true;
-        foreach (var (at, key) in window.Between(from, upTo.Value))
-        {
-            if (
-                IsWithin(key.Span, start, end, hasEnd)
-                && (filter?.Invoke(key.Span) ?? true)
-                && FindExpiring(key.Span, at) is not null
-            )
-                return true;
-        }
-
-        return false;
-    }
-
-    private static ExpiryWindow.Place StartOf(ChangeSelection selection) =>
+    internal static ExpiryWindow.Place StartOf(ChangeSelection selection) =>
         new(selection.After.Next.Value, selection.ExpiredKey);
-
-    /// <summary>Returns the version that a key has just before a timestamp, if it expires then.</summary>
-    private TreePosition? FindExpiring(ReadOnlySpan<byte> key, ulong at)
-    {
-        var position = _tree.Seek(key, at - 1);
-        return IsAt(position, key) && position.Entry.ExpiresAt(_slabs) == at ? position : null;
-    }
 }

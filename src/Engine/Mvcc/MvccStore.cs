@@ -29,6 +29,7 @@ public sealed partial class MvccStore
     private readonly VersionCounters _counters = new();
     private readonly VersionCollector _collector;
     private MvccCheckpointCursor? _checkpoint;
+    private ulong _oldest = ulong.MaxValue;
     private ulong _newest;
     private bool _isLoading = true;
 
@@ -505,7 +506,7 @@ public sealed partial class MvccStore
             throw new ArgumentException("A tombstone cannot have an expiry.", nameof(tombstone));
     }
 
-    private void ThrowIfCollected(Timestamp at)
+    internal void ThrowIfCollected(Timestamp at)
     {
         if (at < GcThreshold)
             throw new InvalidOperationException(
@@ -548,6 +549,7 @@ public sealed partial class MvccStore
         ReadOnlySpan<byte> value
     )
     {
+        _oldest = Math.Min(_oldest, timestamp);
         _newest = Math.Max(_newest, timestamp);
         var entry = new VersionEntry
         {

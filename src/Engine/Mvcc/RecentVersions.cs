@@ -62,6 +62,9 @@ internal sealed class RecentVersions(Timestamp completeAfter, int maxVersions)
         return System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_entries)[low..];
     }
 
+    /// <summary>An empty list for the versions after those that have left the store.</summary>
+    public RecentVersions Restart(Timestamp newest) => new(Timestamp.Later(CompleteAfter, newest), maxVersions);
+
     private static bool IsAfter(in Entry entry, ulong timestamp, ReadOnlySpan<byte> key) =>
         entry.Timestamp > timestamp || (entry.Timestamp == timestamp && entry.Key.AsSpan().SequenceCompareTo(key) > 0);
 

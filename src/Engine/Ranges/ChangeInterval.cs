@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -35,20 +36,20 @@ internal sealed class ChangeInterval
         };
 
     /// <summary>Whether the feed wants expiries, and the interval may have some in a time interval.</summary>
-    public bool MayHaveExpiry(MvccStore store, Timestamp after, Timestamp upTo) =>
-        _request.WithExpiries && store.MayHaveExpiry(Start, End, End is not null, after, upTo, _filter);
+    public bool MayHaveExpiry(VersionStore store, Timestamp after, Timestamp upTo) =>
+        _request.WithExpiries && store.MayHaveExpiry(Start, End, after, upTo, _filter);
 
     /// <summary>Adds the expiries that the store remembers, if the feed wants them.</summary>
     /// <returns>False if some may be missing. The selection is then unusable.</returns>
-    public bool TryAddExpiries(MvccStore store, ChangeSelection into) =>
-        !into.WithExpiries || store.TryRecentExpiries(Start, End, End is not null, into);
+    public bool TryAddExpiries(VersionStore store, ChangeSelection into) =>
+        !into.WithExpiries || store.TryRecentExpiries(Start, End, into);
 
     /// <summary>Whether the interval may have changes in a time interval.</summary>
-    public bool MayHaveChange(MvccStore store, Timestamp after, Timestamp upTo) =>
-        store.MayHaveRecentChange(Start, End, End is not null, after, upTo, _filter);
+    public bool MayHaveChange(VersionStore store, Timestamp after, Timestamp upTo) =>
+        store.Table.MayHaveRecentChange(Start, End, End is not null, after, upTo, _filter);
 
     /// <summary>Adds the changes that the store remembers.</summary>
     /// <returns>False if the store no longer remembers all of them.</returns>
-    public bool TryAddRecent(MvccStore store, ChangeSelection into) =>
-        store.TryRecentChanges(Start, End, End is not null, into);
+    public bool TryAddRecent(VersionStore store, ChangeSelection into) =>
+        store.Table.TryRecentChanges(Start, End, End is not null, into);
 }

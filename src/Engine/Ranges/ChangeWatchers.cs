@@ -1,4 +1,5 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Ranges;
@@ -48,7 +49,7 @@ internal sealed class ChangeWatchers
     /// <summary>Removes and returns the watchers that must look again.</summary>
     /// <param name="store">The range's versions.</param>
     /// <param name="resolved">The timestamp up to which they are complete.</param>
-    public List<Watcher>? TakeConcerned(MvccStore store, Timestamp resolved)
+    public List<Watcher>? TakeConcerned(VersionStore store, Timestamp resolved)
     {
         List<Watcher>? concerned = null;
         foreach (var watcher in _watchers)
@@ -65,7 +66,7 @@ internal sealed class ChangeWatchers
     /// <summary>Removes and returns the watchers of which a key may have expired.</summary>
     /// <param name="store">The range's versions.</param>
     /// <param name="resolved">The timestamp up to which they are complete.</param>
-    public List<Watcher>? TakeExpired(MvccStore store, Timestamp resolved)
+    public List<Watcher>? TakeExpired(VersionStore store, Timestamp resolved)
     {
         List<Watcher>? concerned = null;
         foreach (var watcher in _watchers)
@@ -97,7 +98,7 @@ internal sealed class ChangeWatchers
     public List<Watcher>? TakeAll() => _watchers.Count == 0 ? null : Take([.. _watchers]);
 
     // Versions below the GC threshold cannot be compared any more. The request learns this when it looks again.
-    private static bool IsConcerned(MvccStore store, Watcher watcher, Timestamp resolved) =>
+    private static bool IsConcerned(VersionStore store, Watcher watcher, Timestamp resolved) =>
         resolved > watcher.Seen
         && (!store.CanReadAt(watcher.Seen) || watcher.Interval.MayHaveChange(store, watcher.Seen, resolved));
 

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -41,8 +42,24 @@ public sealed class FollowerReader(
     public bool IsImported { get; init; }
 
     /// <summary>Reads a key.</summary>
-    public ReadResult Read(RangeRead request)
+    public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
+        for (FetchedAnswers? fetched = null; ; )
+        {
+            if (TryRead(request, fetched, out var missing) is { } result)
+                return result;
+            if (await acceptor.Replica.FetchAsync(fetched ??= new(), [missing!]) is { } unread)
+                return ReadResult.Failed(unread);
+        }
+    }
+
+    /// <summary>Reads a key if that needs no disk.</summary>
+    public ReadResult Read(RangeRead request) =>
+        TryRead(request, fetched: null, out _) ?? ReadResult.Failed(Unavailable("the key is not in memory"));
+
+    private ReadResult? TryRead(RangeRead request, FetchedAnswers? fetched, out LayerQuery? missing)
+    {
+        missing = null;
         ArgumentNullException.ThrowIfNull(request);
         lock (acceptor.Replica.Gate)
         {
@@ -62,10 +79,14 @@ public sealed class FollowerReader(
                 return ReadResult.Failed(
                     Failure.NotApplied(ErrorCode.RangeMoved, $"the key is not in range {descriptor.Id}")
                 );
-            return SnapshotReading.Get(acceptor.Replica.Store, request.Key, at, _servedBy) with
-            {
-                Staleness = staleness,
-            };
+            using (acceptor.Replica.Store.Using(fetched))
+                return
+                    SnapshotReading.TryGet(acceptor.Replica.Store, request.Key, at, _servedBy, out missing) is { } read
+                    ? read with
+                    {
+                        Staleness = staleness,
+                    }
+                    : null;
         }
     }
 
@@ -80,6 +101,8 @@ public sealed class FollowerReader(
         for (var slices = 1; ; slices++)
         {
             TimeSpan? staleness;
+            ValueTask<Failure?> walking;
+            var isMore = false;
             lock (acceptor.Replica.Gate)
             {
                 if (
@@ -87,17 +110,23 @@ public sealed class FollowerReader(
                     { } failure
                 )
                     return ScanResult.Failed(failure);
-                if (!SnapshotReading.ScanSlice(acceptor.Replica.Store, page, at))
+                walking = acceptor.Replica.WalkAsync(versions =>
+                    isMore = SnapshotReading.ScanSlice(versions, page, at)
+                );
+            }
+
+            if (await walking is { } unread)
+                return ScanResult.Failed(unread);
+            if (!isMore)
+            {
+                return new ScanResult
                 {
-                    return new ScanResult
-                    {
-                        Items = page.Items,
-                        ResumeKey = page.ResumeKey,
-                        ReadTimestamp = at,
-                        ServedBy = _servedBy,
-                        Staleness = staleness,
-                    };
-                }
+                    Items = page.Items,
+                    ResumeKey = page.ResumeKey,
+                    ReadTimestamp = at,
+                    ServedBy = _servedBy,
+                    Staleness = staleness,
+                };
             }
 
             if (slices % SnapshotReading.SlicesPerTurn == 0)

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -46,8 +47,10 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 return null;
             if (!BelongsHere(request) || FindWriter(request, at) is not null)
                 return null;
-            var result = Get(request, at);
-            if (!leadership.Log!.MayAnswer(result.ReadTimestamp))
+            if (
+                TryGet(request, at, fetched: null, out _) is not { } result
+                || !leadership.Log!.MayAnswer(result.ReadTimestamp)
+            )
                 return null;
             leadership.Requests.Count(request.Key);
             return result;
@@ -63,13 +66,16 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         ArgumentNullException.ThrowIfNull(request);
         var deadline = leadership.IntentDeadline();
+        FetchedAnswers? fetched = null;
         while (true)
         {
             Task ready;
             ReadResult? result = null;
+            LayerQuery? missing = null;
             lock (_replica.Gate)
             {
-                leadership.Requests.Count(request.Key);
+                if (fetched is null)
+                    leadership.Requests.Count(request.Key);
                 if (TryChooseSnapshot(request.AsOf, out var at, out ready) is { } failure)
                     return ReadResult.Failed(failure);
                 if (!BelongsHere(request))
@@ -81,9 +87,11 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 )
                     return ReadResult.Failed(inTheWay);
                 if (ready.IsCompleted)
-                    result = Get(request, at);
+                    result = TryGet(request, at, fetched, out missing);
             }
 
+            if (missing is not null && await _replica.FetchAsync(fetched ??= new(), [missing]) is { } unread)
+                return ReadResult.Failed(unread);
             if (result is null)
                 await ready;
             else if (leadership.Log!.MayAnswer(result.ReadTimestamp))
@@ -105,6 +113,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         for (var slices = 1; ; slices++)
         {
             Task ready;
+            var walking = default(ValueTask<Failure?>);
+            var isMore = true;
             lock (_replica.Gate)
             {
                 if (slices == 1)
@@ -133,10 +143,17 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 else if (ready.IsCompleted)
                 {
                     at = chosen;
-                    if (!ScanSlice(page, at, request.Reader, ref uncertain))
-                        break;
+                    var window = NoteReader(request.Reader, at);
+                    walking = _replica.WalkAsync(versions =>
+                        isMore = ScanSlice(versions, page, at, window, ref uncertain)
+                    );
                 }
             }
+
+            if (await walking is { } unread)
+                return ScanResult.Failed(unread);
+            if (!isMore)
+                break;
 
             await ready;
             if (slices % SnapshotReading.SlicesPerTurn == 0)
@@ -175,6 +192,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var deadline = leadership.IntentDeadline();
         var versions = new List<MvccVersion>();
         Timestamp threshold;
+        ValueTask<Failure?> walking;
         while (true)
         {
             Task resolved;
@@ -188,7 +206,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (FindIntent(request.Key, upTo) is not { } writer || TransactionFaults.HistoryPastIntent)
                 {
                     threshold = _replica.Store.GcThreshold;
-                    _replica.Store.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true);
+                    walking = _replica.WalkAsync(all =>
+                        all.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true)
+                    );
                     break;
                 }
 
@@ -199,6 +219,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             await resolved;
         }
 
+        if (await walking is { } unread)
+            return HistoryResult.Failed(unread);
         var hasMore = HistoryPage.Cut(versions, limit);
         if (!leadership.Log!.HasLease && await leadership.ConfirmEpochAsync() is { } unconfirmed)
             return HistoryResult.Failed(unconfirmed);
@@ -229,6 +251,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         while (page is null)
         {
             Task ready;
+            var walking = default(ValueTask<Failure?>);
             lock (_replica.Gate)
             {
                 leadership.Requests.Count();
@@ -247,15 +270,22 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 }
                 else if (isCommitted)
                 {
-                    var next = _replica.Store.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
-                    page = new()
+                    var threshold = _replica.Store.GcThreshold;
+                    walking = _replica.WalkAsync(versions =>
                     {
-                        NextKey = next?.Key ?? _descriptor.End,
-                        NextVersion = next?.Timestamp ?? Timestamp.Max,
-                        GcThreshold = _replica.Store.GcThreshold,
-                    };
+                        var next = versions.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
+                        page = new()
+                        {
+                            NextKey = next?.Key ?? _descriptor.End,
+                            NextVersion = next?.Timestamp ?? Timestamp.Max,
+                            GcThreshold = threshold,
+                        };
+                    });
                 }
             }
+
+            if (await walking is { } unread)
+                return ExportPage.Failed(unread);
 
             await ready;
         }
@@ -273,6 +303,23 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         ArgumentNullException.ThrowIfNull(request);
         var deadline = leadership.IntentDeadline();
+        for (var fetched = new FetchedAnswers(); ; )
+        {
+            try
+            {
+                return await RefreshAsync(request, deadline, fetched);
+            }
+            catch (FetchNeededException needed)
+            {
+                var reads = TransactionConflicts.Queries(request.Keys, request.Intervals, request.After, request.UpTo);
+                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is { } unread)
+                    return unread;
+            }
+        }
+    }
+
+    private async ValueTask<Failure?> RefreshAsync(RangeRefresh request, long deadline, FetchedAnswers fetched)
+    {
         while (true)
         {
             Task ready;
@@ -291,7 +338,10 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return inTheWay;
                 isReady = ready.IsCompleted; // read it only once: it may become true without any check of the request
                 if (isReady)
-                    changed = FindChanged(request);
+                {
+                    using (_replica.Store.Using(fetched))
+                        changed = FindChanged(request);
+                }
             }
 
             if (isReady)
@@ -331,58 +381,79 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <summary>Whether a record at or below a snapshot is still being committed.</summary>
     private bool IsPending(Timestamp asOf) => !asOf.IsZero && proposals.OldestRecord is { } pending && pending <= asOf;
 
-    private ReadResult Get(RangeRead request, Timestamp at)
+    /// <returns>Null if <paramref name="missing"/> must be fetched first.</returns>
+    private ReadResult? TryGet(RangeRead request, Timestamp at, FetchedAnswers? fetched, out LayerQuery? missing)
     {
+        using var scope = _replica.Store.Using(fetched);
         var result = request.Reader is { } reader
-            ? GetFor(reader, request.Key, at)
-            : SnapshotReading.Get(_replica.Store, request.Key, at, _servedBy);
-        return request.OmitsValue ? result with { Value = default } : result;
+            ? TryGetFor(reader, request.Key, at, out missing)
+            : SnapshotReading.TryGet(_replica.Store, request.Key, at, _servedBy, out missing);
+        return request.OmitsValue && result is not null ? result with { Value = default } : result;
     }
 
-    private ReadResult GetFor(TransactionReader reader, ReadOnlyMemory<byte> key, Timestamp at)
+    private ReadResult? TryGetFor(
+        TransactionReader reader,
+        ReadOnlyMemory<byte> key,
+        Timestamp at,
+        out LayerQuery? missing
+    )
     {
-        _protection.Note(at);
+        missing = null;
         var uncertain = Timestamp.Zero;
-        if (UncertainUpTo(reader) is { IsZero: false } limit)
+        try
         {
-            var versions = new List<MvccVersion>();
-            _replica.Store.ChangesOf(key.Span, at, HighestUncertain(reader), int.MaxValue, versions);
-            foreach (var version in versions)
-                uncertain = Timestamp.Later(uncertain, UncertainAt(version, limit));
+            if (NoteReader(reader, at) is var (limit, highest))
+            {
+                foreach (var version in _replica.Store.ChangesOf(key, at, highest, int.MaxValue))
+                    uncertain = Timestamp.Later(uncertain, UncertainAt(version, limit));
+            }
+        }
+        catch (FetchNeededException needed)
+        {
+            missing = needed.Queries[0];
+            return null;
         }
 
-        var clock = _replica.Clock.Last;
-        return uncertain.IsZero
-            ? SnapshotReading.Get(_replica.Store, key, at, _servedBy) with
-            {
-                Clock = clock,
-            }
+        var result = uncertain.IsZero
+            ? SnapshotReading.TryGet(_replica.Store, key, at, _servedBy, out missing)
             : new ReadResult
             {
                 UncertainAt = uncertain,
                 ReadTimestamp = at,
                 ServedBy = _servedBy,
-                Clock = clock,
             };
+        return result is null ? null : result with { Clock = _replica.Clock.Last };
+    }
+
+    /// <summary>
+    /// Protects a transaction's snapshot, and returns the bounds of its uncertainty; null if it has none.
+    /// </summary>
+    private (Timestamp Limit, Timestamp Highest)? NoteReader(TransactionReader? reader, Timestamp at)
+    {
+        if (reader is null)
+            return null;
+        _protection.Note(at);
+        return UncertainUpTo(reader) is { IsZero: false } limit ? (limit, HighestUncertain(reader)) : null;
     }
 
     /// <returns>Whether another slice is needed.</returns>
-    private bool ScanSlice(ScanPage page, Timestamp at, TransactionReader? reader, ref Timestamp uncertain)
+    private static bool ScanSlice(
+        IVersionWalks versions,
+        ScanPage page,
+        Timestamp at,
+        (Timestamp Limit, Timestamp Highest)? window,
+        ref Timestamp uncertain
+    )
     {
         var (start, end) = (page.Start, page.End);
-        var isMore = SnapshotReading.ScanSlice(_replica.Store, page, at);
-        if (reader is null)
-            return isMore;
-        _protection.Note(at);
-        if (UncertainUpTo(reader) is not { IsZero: false } limit)
+        var isMore = SnapshotReading.ScanSlice(versions, page, at);
+        if (window is not var (limit, highest))
             return isMore;
 
         // Check only the rows of this page. The next page checks the rest.
         if (page.ResumeKey is { } resume)
             (start, end) = page.Request.Reverse ? (resume, end) : (start, resume);
-        var rows = new List<MvccRow>();
-        _replica.Store.Changes(start, end, end is not null, at, HighestUncertain(reader), int.MaxValue, rows);
-        foreach (var row in rows)
+        foreach (var row in versions.Between(start, end, at, highest, int.MaxValue, withValues: true))
             uncertain = Timestamp.Later(uncertain, UncertainAt(row.Version, limit));
         return isMore;
     }
@@ -509,29 +580,22 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         _protection.Note(request.After);
         var changed = new List<ReadOnlyMemory<byte>>();
-        var versions = new List<MvccVersion>();
         foreach (var key in request.Keys)
         {
             if (changed.Count == TransactionConflicts.MaxKeys)
                 break;
-            versions.Clear();
-            _replica.Store.ChangesOf(key.Span, request.After, request.UpTo, 1, versions);
-            if (versions.Count > 0)
+            if (_replica.Store.HasChanged(key, request.After, request.UpTo))
                 changed.Add(key);
         }
 
-        var rows = new List<MvccRow>();
         foreach (var interval in request.Intervals)
         {
-            rows.Clear();
-            _replica.Store.Changes(
+            var rows = _replica.Store.Between(
                 interval.Start,
                 interval.End,
-                interval.End is not null,
                 request.After,
                 request.UpTo,
-                TransactionConflicts.MaxKeys,
-                rows
+                TransactionConflicts.MaxKeys
             );
             changed.AddRange(rows.Select(row => row.Key));
         }

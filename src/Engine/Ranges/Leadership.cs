@@ -1,5 +1,7 @@
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -20,6 +22,10 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 {
     /// <summary>How long a request waits for the intents and locks of other transactions.</summary>
     private static readonly TimeSpan IntentTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long a write waits for flushes and merges, and how often it looks.</summary>
+    private static readonly TimeSpan RoomTimeout = TimeSpan.FromSeconds(1),
+        RoomRound = TimeSpan.FromMilliseconds(5);
 
     private static readonly TimeSpan DiskFullRetry = TimeSpan.FromSeconds(5);
 
@@ -134,6 +140,11 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
         if (IsSystem)
             return null;
         var memory = Replica.Options.Memory;
+        if (Replica.HasTooManyRuns || memory is { IsFlushBehind: true, CountedLevel: MemoryLevel.Exhausted })
+            return RangeFailures.TryAgain(
+                ErrorCode.Overloaded,
+                $"range {Range} is written faster than node {options.Node} can move it to disk"
+            );
         return memory.RefusalFrom(refusedFrom)
             ?? (Log!.QuorumMemory >= refusedFrom ? memory.RefusalForPeers($"range {Range}", Log.FullVoters) : null);
     }
@@ -174,6 +185,10 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public long IntentDeadline() =>
         options.Time.GetTimestamp() + (long)(IntentTimeout.TotalSeconds * options.Time.TimestampFrequency);
 
+    /// <summary>Begins a write, after a short wait if writes have outrun the flushes or the merges.</summary>
+    public ValueTask<T> WithRoomAsync<TRequest, T>(TRequest request, Func<TRequest, ValueTask<T>> write) =>
+        IsOutrun ? AfterWaitAsync(request, write) : write(request);
+
     public bool IsOver(long deadline) => options.Time.GetTimestamp() >= deadline;
 
     /// <summary>
@@ -182,26 +197,43 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// <param name="attempt">
     /// Runs with the gate while the leader serves. Gets the request's <see cref="IntentDeadline"/>.
     /// </param>
-    public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt)
+    /// <param name="reads">What the attempt will probably read, so that one fetch gets it all.</param>
+    public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt, Func<IEnumerable<LayerQuery>>? reads = null)
         where T : IFailable<T>?
     {
         var deadline = IntentDeadline();
+        FetchedAnswers? fetched = null;
         while (true)
         {
             if (Log is not { } log || (!log.HasLease && !await log.ConfirmAsync()))
                 return T.Failed(NoQuorum());
-            Attempted<T> attempted;
+            Attempted<T> attempted = default;
+            LayerQuery[]? missing = null;
             lock (Replica.Gate)
             {
                 try
                 {
-                    attempted = Refusal is { } refusal ? T.Failed(refusal) : attempt(deadline);
+                    if (Refusal is { } refusal)
+                        return T.Failed(refusal);
+                    using (Replica.Store.Using(fetched))
+                        attempted = attempt(deadline);
+                }
+                catch (FetchNeededException needed)
+                {
+                    missing = needed.Queries;
                 }
                 catch (OutOfMemoryException)
                 {
                     Replica.DropState(); // the attempt may have proposed a record without noting its locks
                     throw;
                 }
+            }
+
+            if (missing is not null)
+            {
+                if (await Replica.FetchAsync(fetched ??= new(), missing.Concat(reads?.Invoke() ?? [])) is { } unread)
+                    return T.Failed(unread);
+                continue;
             }
 
             if (attempted.Blocked is not { } blocked)
@@ -221,6 +253,16 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
         {
             RetryAfter = DiskFullRetry,
         };
+
+    private bool IsOutrun =>
+        Replica.Options is { Runs: not null, Memory.IsFlushBehind: true } || Replica.HasTooManyRuns;
+
+    private async ValueTask<T> AfterWaitAsync<TRequest, T>(TRequest request, Func<TRequest, ValueTask<T>> write)
+    {
+        for (var budget = new TimeBudget(options.Time, RoomTimeout); IsOutrun && !budget.IsOver; )
+            await Task.Delay(RoomRound, options.Time);
+        return await write(request);
+    }
 
     private Failure NoQuorum() =>
         Refusal

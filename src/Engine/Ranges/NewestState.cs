@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Ranges;
@@ -11,7 +12,7 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="store">The applied versions.</param>
 /// <param name="overlay">The proposals.</param>
 /// <param name="at">The timestamp.</param>
-internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Timestamp at)
+internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, Timestamp at)
 {
     /// <summary>The most versions that the reads of intervals may examine.</summary>
     public const int MaxExamined = 500_000;
@@ -27,7 +28,7 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
     public bool IsExhausted => _examined >= MaxExamined;
 
     /// <summary>Returns the visible version of a key; null if there is none.</summary>
-    public ScanItem? Find(ReadOnlyMemory<byte> key)
+    public ScanItem? Find(ReadOnlyMemory<byte> key, bool withValue = true)
     {
         if (overlay.TryGet(key, out var proposed))
         {
@@ -35,9 +36,9 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
             return ToItem(proposed);
         }
 
-        if (!store.TryGet(key.Span, at, out var version))
+        if (store.Get(key, at, withValue) is not { } version)
             return null;
-        var (contentType, value) = StoredValue.Read(version.Value);
+        var (contentType, value) = withValue ? StoredValue.Read(version.Value) : ("", default);
         return new(key, version.Timestamp, contentType, value) { ExpiresAt = version.ExpiresAt };
     }
 
@@ -76,14 +77,7 @@ internal sealed class NewestState(MvccStore store, ProposalOverlay overlay, Time
         while (!IsExhausted)
         {
             var slice = store.Scan(
-                start.Span,
-                end.GetValueOrDefault().Span,
-                end is not null,
-                at,
-                limit - rows.Count,
-                (int)Math.Max(1, maxBytes - bytes),
-                reverse: false,
-                keysOnly: false,
+                new(start.ToArray(), end?.ToArray(), at, limit - rows.Count, (int)Math.Max(1, maxBytes - bytes)),
                 rows
             );
             _examined += slice.Examined;

@@ -4,7 +4,6 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
-using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -194,7 +193,7 @@ internal sealed class ProposalQueue(Leadership leadership)
             {
                 ExpiresAt = proposed.ExpiresAt,
             };
-        return _replica.Store.TryGetNewest(key.Span, out MvccVersion stored)
+        return _replica.Store.FindNewest(key) is { } stored
             ? new(stored.Timestamp, IsLive(stored.IsTombstone, stored.ExpiresAt, at), IsProposed: false)
             {
                 ExpiresAt = stored.ExpiresAt,
@@ -298,7 +297,7 @@ internal sealed class ProposalQueue(Leadership leadership)
             _replica.Transactions.Writes.Apply(proposal.Logged, proposal.Timestamp);
         if (!proposal.GcThreshold.IsZero)
         {
-            _replica.Store.SetGcThreshold(proposal.GcThreshold);
+            _replica.Store.Table.SetGcThreshold(proposal.GcThreshold);
             _replica.Transactions.Expire(proposal.Timestamp);
         }
 
@@ -314,7 +313,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         var length = StoredValue.LengthOf(write);
         var stored = LogBuffers.Rent(length);
         StoredValue.Write(write, stored);
-        _replica.Store.Apply(
+        _replica.Store.Table.Apply(
             write.Key.Span,
             commit,
             write.Kind == WriteKind.Delete,

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -73,6 +74,7 @@ public sealed class RangeChangeFeed
         var after = request.After;
         var mayWait = wait > TimeSpan.Zero;
         var hasFilled = false;
+        FetchedAnswers? fetched = null;
         lock (_replica.Gate)
             _leadership.Requests.Count();
         while (true)
@@ -80,25 +82,26 @@ public sealed class RangeChangeFeed
             ChangeSelection selection;
             bool isRemembered;
             var fills = false;
+            LayerQuery[]? missing = null;
             ChangeWatchers.Watcher? watcher = null;
             lock (_replica.Gate)
             {
                 if (Check(request, after) is { } refused)
                     return RangeChangesResult.Failed(refused);
                 _askedAt = _time.GetTimestamp();
-                _replica.Store.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
+                _replica.Store.Table.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
-                if (isRemembered && !interval.TryAddExpiries(_replica.Store, selection))
+                if (isRemembered && !TryAddExpiries(interval, selection, fetched, out missing) && missing is null)
                 {
                     (selection, isRemembered) = (interval.Select(after, Resolved()), false);
                     fills =
                         !hasFilled
-                        && _replica.Store.RememberExpiries(selection, _replica.Options.Capacity.RecentChanges);
+                        && _replica.Store.Table.RememberExpiries(selection, _replica.Options.Capacity.RecentChanges);
                 }
 
                 // Begin to watch before leaving the gate, so that versions applied from now on are noticed.
-                if (mayWait && !fills && !(isRemembered && HasResult(selection, request)))
+                if (mayWait && !fills && missing is null && !(isRemembered && HasResult(selection, request)))
                 {
                     watcher = new(interval, selection.UpTo, request.AtLeast, until);
                     if (!_watchers.TryAdd(watcher))
@@ -106,6 +109,14 @@ public sealed class RangeChangeFeed
                 }
             }
 
+            if (missing is not null)
+            {
+                if (await _replica.FetchAsync(fetched ??= new(), missing) is { } unread)
+                    return RangeChangesResult.Failed(unread);
+                continue;
+            }
+
+            fetched = null;
             hasFilled = fills;
             if (fills)
             {
@@ -119,11 +130,17 @@ public sealed class RangeChangeFeed
                     return RangeChangesResult.Failed(failure);
                 if (watcher is null || HasResult(selection, request))
                 {
-                    return await _leadership.ConfirmReadAsync(selection.UpTo) is { } unconfirmed
+                    var changes = selection.ToList();
+                    return
+                        (
+                            await FindPreviousAsync(changes, selection.After)
+                            ?? await _leadership.ConfirmReadAsync(selection.UpTo)
+                        )
+                            is { } unconfirmed
                         ? RangeChangesResult.Failed(unconfirmed)
                         : new RangeChangesResult
                         {
-                            Changes = selection.ToList().ConvertAll(ToChange),
+                            Changes = changes.ConvertAll(ToChange),
                             Resolved = selection.Resolved,
                         };
                 }
@@ -163,7 +180,7 @@ public sealed class RangeChangeFeed
             )
                 expired = _watchers.TakeExpired(_replica.Store, Resolved());
             if (_watchers.Count == 0 && _replica.IsLoaded && _time.GetElapsedTime(_askedAt, now) >= RememberFor)
-                _replica.Store.ForgetRecent();
+                _replica.Store.Table.ForgetRecent();
         }
 
         Wake(overdue, mayWait: false);
@@ -234,6 +251,38 @@ public sealed class RangeChangeFeed
             : resolved;
     }
 
+    /// <summary>Requires the gate.</summary>
+    private bool TryAddExpiries(
+        ChangeInterval interval,
+        ChangeSelection into,
+        FetchedAnswers? fetched,
+        out LayerQuery[]? missing
+    )
+    {
+        missing = null;
+        try
+        {
+            using (_replica.Store.Using(fetched))
+                return interval.TryAddExpiries(_replica.Store, into);
+        }
+        catch (FetchNeededException needed)
+        {
+            missing = needed.Queries;
+            return false;
+        }
+    }
+
+    /// <summary>With runs, the version before a change may be in another layer.</summary>
+    private ValueTask<Failure?> FindPreviousAsync(List<MvccChange> changes, Timestamp after)
+    {
+        if (changes.Count == 0 || !_replica.HasRuns)
+            return default;
+        lock (_replica.Gate)
+            return (_leadership.Refusal ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after))) is { } refused
+                ? new(refused)
+                : new(_replica.ReadAsync(_replica.Store.OpenView(), view => view.FindPrevious(changes)));
+    }
+
     private async ValueTask<Failure?> WalkAsync(ChangeInterval interval, ChangeSelection selection)
     {
         if (selection.After >= selection.UpTo)
@@ -241,14 +290,18 @@ public sealed class RangeChangeFeed
         ChangeCursor? cursor = ChangeCursor.AtStart(interval.Start);
         for (var slices = 1; cursor is { } at; slices++)
         {
+            ValueTask<Failure?> walking;
             lock (_replica.Gate)
             {
                 if (_leadership.Refusal is { } refusal)
                     return refusal;
                 if (!_replica.Store.CanReadAt(selection.After))
                     return Compacted(selection.After);
-                cursor = _replica.Store.Changes(at, interval.End, interval.End is not null, selection);
+                walking = _replica.WalkAsync(versions => cursor = versions.Changes(at, interval.End, selection));
             }
+
+            if (await walking is { } unread)
+                return unread;
 
             if (slices % SnapshotReading.SlicesPerTurn == 0)
                 await Task.Yield();
@@ -262,11 +315,17 @@ public sealed class RangeChangeFeed
     {
         for (var slices = 1; ; slices++)
         {
+            ValueTask<Failure?> walking;
+            var isMore = false;
             lock (_replica.Gate)
             {
-                if (_leadership.Refusal is not null || !_replica.Store.FillExpiries())
+                if (_leadership.Refusal is not null)
                     return;
+                walking = _replica.WalkAsync(versions => isMore = versions.FillExpiries());
             }
+
+            if (await walking is not null || !isMore)
+                return;
 
             if (slices % SnapshotReading.SlicesPerTurn == 0)
                 await Task.Yield();

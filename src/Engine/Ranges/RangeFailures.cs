@@ -1,4 +1,5 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
@@ -21,7 +22,7 @@ internal static class RangeFailures
         };
 
     /// <summary>The snapshot is too old, so its versions may have been collected. Requires the gate.</summary>
-    public static Failure TooOld(Timestamp at, MvccStore store) =>
+    public static Failure TooOld(Timestamp at, VersionStore store) =>
         Failure.NotApplied(ErrorCode.SnapshotTooOld, $"{at} is below the GC threshold {store.GcThreshold}") with
         {
             GcThreshold = store.GcThreshold,

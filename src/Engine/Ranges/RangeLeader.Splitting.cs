@@ -23,11 +23,7 @@ public sealed partial class RangeLeader
     /// Returns a key that divides the range into halves of about the same size; null if it has fewer than two keys.
     /// Takes some milliseconds per million versions.
     /// </summary>
-    public byte[]? FindMiddle()
-    {
-        lock (_replica.Gate)
-            return _replica.Store.SplitKeyNearMiddle();
-    }
+    public byte[]? FindMiddle() => _replica.FindMiddle();
 
     /// <summary>
     /// Splits the range. Replicas of the new range must exist on the nodes of all voters, unfilled. The leadership is
@@ -145,10 +141,12 @@ public sealed partial class RangeLeader
     /// </summary>
     private Failure? CheckRoomForCopy()
     {
+        if (_replica.HasDamagedRun)
+            return RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} has a damaged run");
         var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
         if (_leadership.Log!.FullVoters is [_, ..] full)
             return memory.RefusalForPeers($"range {Range}", full);
-        return memory.AskForRoom(bytes)
+        return _replica.NeedsRunsForCopy() || memory.AskForRoom(bytes)
             ? null
             : memory.Refusal($"range {Range} cannot be split: {memory.DescribeNoRoom(bytes)}");
     }

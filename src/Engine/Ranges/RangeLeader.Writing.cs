@@ -1,3 +1,4 @@
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -8,7 +9,9 @@ namespace GrainDb.Engine.Ranges;
 public sealed partial class RangeLeader
 {
     /// <summary>Commits all writes of a request at one timestamp.</summary>
-    public ValueTask<WriteResult> WriteAsync(RangeWrite request)
+    public ValueTask<WriteResult> WriteAsync(RangeWrite request) => _leadership.WithRoomAsync(request, _writeNow);
+
+    private ValueTask<WriteResult> WriteNowAsync(RangeWrite request)
     {
         ArgumentNullException.ThrowIfNull(request);
         lock (_replica.Gate)
@@ -20,6 +23,7 @@ public sealed partial class RangeLeader
                 request.Level == WriteLevel.Quorum
                 && request.Idempotency is null
                 && !_transactions.HasPrepared
+                && !_replica.HasRuns
                 && _leadership.Log!.HasLease
             )
                 return _writes.Evaluate(request);
@@ -30,12 +34,15 @@ public sealed partial class RangeLeader
 
     /// <summary>
     /// Handles the slower cases. Without a valid lease, a quorum must first confirm the epoch. If a key has an intent,
-    /// the write waits for it. With the level "all", it waits for all voters afterwards; with "regions", for enough
-    /// regions.
+    /// the write waits for it, and with runs it may wait for a fetch. With the level "all", it waits for all voters
+    /// afterwards; with "regions", for enough regions.
     /// </summary>
     private async ValueTask<WriteResult> WriteSlowlyAsync(RangeWrite request)
     {
-        var result = await _leadership.RunAsync(timeout => Attempt(request, timeout));
+        var result = await _leadership.RunAsync(
+            timeout => Attempt(request, timeout),
+            () => request.Writes.Select(write => LayerQuery.Newest(write.Key, withValue: false))
+        );
         if (request.Level == WriteLevel.Quorum || result.Failure is not null)
             return result;
         var log = _leadership.Log!;

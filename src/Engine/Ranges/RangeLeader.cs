@@ -54,6 +54,7 @@ public sealed partial class RangeLeader
     private readonly TransactionParticipant _transactions;
     private readonly IdempotencyRoom _room;
     private readonly PlainWrites _writes;
+    private readonly Func<RangeWrite, ValueTask<WriteResult>> _writeNow;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _drainSkipped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -76,6 +77,7 @@ public sealed partial class RangeLeader
         _room = new IdempotencyRoom(_leadership, _proposals);
         _transactions = new TransactionParticipant(_leadership, _proposals, _checks, _unfinished, Decisions, _room);
         _writes = new PlainWrites(_leadership, _proposals, _transactions);
+        _writeNow = WriteNowAsync;
         Changes = new RangeChangeFeed(_leadership, _proposals);
         Retention = new VersionRetention(_leadership, _proposals, _reader, Changes);
         Candidate = new Candidate(options.Node, options.Nonce);
@@ -173,19 +175,22 @@ public sealed partial class RangeLeader
 
     /// <inheritdoc/>
     public ValueTask<Failure?> ImportAsync(RangeImport request) =>
-        VersionImport.RunAsync(_leadership, _proposals, request);
+        _leadership.WithRoomAsync(request, import => VersionImport.RunAsync(_leadership, _proposals, import));
 
     /// <inheritdoc/>
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) => _reader.RefreshAsync(request);
 
     /// <inheritdoc/>
-    public ValueTask<PrepareResult> PrepareAsync(RangePrepare request) => _transactions.PrepareAsync(request);
+    public ValueTask<PrepareResult> PrepareAsync(RangePrepare request) =>
+        _leadership.WithRoomAsync(request, _transactions.PrepareAsync);
 
     /// <inheritdoc/>
-    public ValueTask<RangeCommitResult> CommitAsync(RangeCommit request) => _transactions.CommitAsync(request);
+    public ValueTask<RangeCommitResult> CommitAsync(RangeCommit request) =>
+        _leadership.WithRoomAsync(request, _transactions.CommitAsync);
 
     /// <inheritdoc/>
-    public ValueTask<TransactResult> TransactAsync(RangeTransact request) => _transactions.TransactAsync(request);
+    public ValueTask<TransactResult> TransactAsync(RangeTransact request) =>
+        _leadership.WithRoomAsync(request, _transactions.TransactAsync);
 
     /// <inheritdoc/>
     public ValueTask<RangeDecision> DecideAsync(RangeDecide request) => Decisions.DecideAsync(request);

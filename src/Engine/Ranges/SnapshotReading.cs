@@ -1,10 +1,11 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Ranges;
 
-/// <summary>Reads a store at a timestamp, for leaders and followers. The caller holds the replica's gate.</summary>
+/// <summary>Reads a store at a timestamp, for leaders and followers.</summary>
 internal static class SnapshotReading
 {
     /// <summary>After this many slices other work gets a turn.</summary>
@@ -16,9 +17,19 @@ internal static class SnapshotReading
     /// <summary>A page ends after this many examined versions, visible or not.</summary>
     private const int MaxExaminedVersions = 500_000;
 
-    public static ReadResult Get(MvccStore store, ReadOnlyMemory<byte> key, Timestamp at, ServedBy servedBy)
+    /// <returns>Null if <paramref name="missing"/> must be fetched first.</returns>
+    public static ReadResult? TryGet(
+        VersionStore store,
+        ReadOnlyMemory<byte> key,
+        Timestamp at,
+        ServedBy servedBy,
+        out LayerQuery? missing
+    )
     {
-        if (!store.TryGet(key.Span, at, out var version))
+        missing = store.TryGet(key, at, withValue: true, out var found);
+        if (missing is not null)
+            return null;
+        if (found is not { } version)
             return new ReadResult { ReadTimestamp = at, ServedBy = servedBy };
         var (contentType, value) = StoredValue.Read(version.Value);
         return new ReadResult
@@ -35,18 +46,11 @@ internal static class SnapshotReading
 
     /// <summary>Adds a slice of rows to the page.</summary>
     /// <returns>Whether another slice is needed.</returns>
-    public static bool ScanSlice(MvccStore store, ScanPage page, Timestamp at)
+    public static bool ScanSlice(IVersionWalks store, ScanPage page, Timestamp at)
     {
         var rows = page.BeginSlice(ScanSliceRows);
         var resume = store.Scan(
-            page.Start,
-            page.End,
-            page.End is not null,
-            at,
-            page.SliceLimit,
-            page.BytesLeft,
-            page.Request.Reverse,
-            page.Request.KeysOnly,
+            new(page.Start, page.End, at, page.SliceLimit, page.BytesLeft, page.Request.Reverse, page.Request.KeysOnly),
             rows
         );
         return page.EndSlice(resume.ResumeKey, resume.Examined, MaxExaminedVersions);

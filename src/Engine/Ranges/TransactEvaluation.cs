@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -31,7 +32,12 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         };
         for (var i = 0; i < transaction.Checks.Count; i++)
         {
-            if (!WriteRules.Holds(transaction.Checks[i], state.Find(transaction.Checks[i].Key)))
+            if (
+                !WriteRules.Holds(
+                    transaction.Checks[i],
+                    state.Find(transaction.Checks[i].Key, NeedsValue(transaction.Checks[i]))
+                )
+            )
                 failed.Add(i);
         }
 
@@ -72,7 +78,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
     /// Null if they were collected, or if one of them expired exactly at the commit, so that the transaction did not
     /// see it.
     /// </returns>
-    public TransactResult? Recall(RangeTransact request, MvccStore store, Timestamp commit)
+    public TransactResult? Recall(RangeTransact request, VersionStore store, Timestamp commit)
     {
         var state = new NewestState(store, new ProposalOverlay(), new Timestamp(commit.Value - 1));
         var transaction = request.Request with { Checks = [] };
@@ -89,7 +95,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
                     .Writes.Where(write =>
                         write.Increment is not null || WriteRules.IsReportedDelete(transaction, write)
                     )
-                    .Select(write => state.Find(write.Write.Key))
+                    .Select(write => state.Find(write.Write.Key, withValue: false))
                     .OfType<ScanItem>()
             );
         return found.Any(item => item.ExpiresAt == commit)
@@ -104,7 +110,9 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
 
     /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
     public static bool[] FindExisted(TransactRequest transaction, NewestState state) =>
-        WriteRules.Existed(transaction, index => state.Find(transaction.Writes[index].Write.Key) is not null);
+        WriteRules.Existed(transaction, index =>
+            state.Find(transaction.Writes[index].Write.Key, withValue: false) is not null
+        );
 
     /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
     /// <param name="transaction">The transaction.</param>
@@ -127,7 +135,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         {
             var (write, by) = (transaction.Writes[i].Write, transaction.Writes[i].Increment);
             writes[i] =
-                write.KeepsExpiry && state.Find(write.Key) is { } replaced
+                write.KeepsExpiry && state.Find(write.Key, withValue: false) is { } replaced
                     ? write.Expiring(replaced.ExpiresAt, state.At)
                     : write;
             if (by is null)
@@ -148,6 +156,25 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
 
         return null;
     }
+
+    /// <summary>The keys that an evaluation reads.</summary>
+    public static IEnumerable<LayerQuery> KeysRead(TransactRequest transaction) =>
+        [
+            .. transaction.Checks.Select(check => LayerQuery.Newest(check.Key, NeedsValue(check))),
+            .. transaction
+                .Reads.Where(read => !read.IsScan)
+                .Select(read => LayerQuery.Newest(read.Start, withValue: true)),
+            .. transaction
+                .Writes.Where(write =>
+                    write.Increment is not null
+                    || write.Write.KeepsExpiry
+                    || WriteRules.IsReportedDelete(transaction, write)
+                )
+                .Select(write => LayerQuery.Newest(write.Write.Key, withValue: write.Increment is not null)),
+        ];
+
+    private static bool NeedsValue(TransactCheck check) =>
+        check.Kind is not (CheckKind.VersionEquals or CheckKind.Exists or CheckKind.NotExists);
 
     private ScanItem ToUser(ScanItem item) => item with { Key = RoutingKey.ToUserKey(partitioning, item.Key) };
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -96,22 +97,12 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
                 changed.Add(key);
         }
 
-        var rows = new List<MvccRow>();
         foreach (var interval in work.ReadIntervals)
         {
             if (changed.Count >= MaxKeys)
                 break;
             changed.AddRange(ProposedIn(interval, work.ReadTimestamp));
-            rows.Clear();
-            replica.Store.Changes(
-                interval.Start,
-                interval.End,
-                interval.End is not null,
-                work.ReadTimestamp,
-                Timestamp.Max,
-                MaxKeys,
-                rows
-            );
+            var rows = replica.Store.Between(interval.Start, interval.End, work.ReadTimestamp, Timestamp.Max, MaxKeys);
             changed.AddRange(rows.Select(row => row.Key));
         }
 
@@ -139,13 +130,11 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     {
         if (work.Writes.Length == 0)
             return null;
-        var versions = new List<MvccVersion>();
-        replica.Store.ChangesOf(
-            work.Writes[0].Key.Span,
+        var versions = replica.Store.ChangesOf(
+            work.Writes[0].Key,
             work.ReadTimestamp,
             Timestamp.Max,
-            MaxOwnVersionsExamined,
-            versions
+            MaxOwnVersionsExamined
         );
         foreach (var version in versions)
         {
@@ -155,6 +144,37 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
 
         return null;
     }
+
+    /// <summary>What a search for changes of keys and intervals in a time interval reads.</summary>
+    public static IEnumerable<LayerQuery> Queries(
+        IEnumerable<ReadOnlyMemory<byte>> keys,
+        IEnumerable<RoutingInterval> intervals,
+        Timestamp after,
+        Timestamp upTo
+    ) =>
+        keys.Select(key => new LayerQuery(QueryKind.Newest, key, upTo, WithValues: false) { After = after })
+            .Concat(
+                intervals.Select(interval => new LayerQuery(QueryKind.Between, interval.Start, upTo, WithValues: false)
+                {
+                    End = interval.End,
+                    After = after,
+                    Limit = MaxKeys,
+                })
+            );
+
+    /// <summary>What a prepare or a commit reads.</summary>
+    public static IEnumerable<LayerQuery> Queries(TransactionWork work) =>
+        work
+            .Writes.Where((write, index) => index == 0 || write.Condition.Kind != ConditionKind.None)
+            .Select(write => LayerQuery.Newest(write.Key, withValue: false))
+            .Concat(
+                Queries(
+                    work.Writes.Select(write => write.Key).Concat(work.ReadKeys),
+                    work.ReadIntervals,
+                    work.ReadTimestamp,
+                    Timestamp.Max
+                )
+            );
 
     public static Failure Refuse(ConflictReason reason, string detail, IEnumerable<ReadOnlyMemory<byte>> keys) =>
         Failure.NotApplied(ErrorCode.TransactionConflict, detail) with
@@ -202,5 +222,5 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
 
     private bool IsChanged(ReadOnlyMemory<byte> key, Timestamp after) =>
         (proposals.Overlay.TryGet(key, out var proposed) && proposed.Timestamp > after)
-        || replica.Store.HasVersionAbove(key.Span, after);
+        || replica.Store.HasChanged(key, after, Timestamp.Max);
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -62,7 +63,10 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(timeout => Prepare(request, rule, timeout));
+        return leadership.RunAsync(
+            timeout => Prepare(request, rule, timeout),
+            () => TransactionConflicts.Queries(request.Work)
+        );
     }
 
     /// <summary>See <see cref="IKeyRange.CommitAsync"/>.</summary>
@@ -77,7 +81,10 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(timeout => Commit(request, rule, timeout));
+        return leadership.RunAsync(
+            timeout => Commit(request, rule, timeout),
+            () => TransactionConflicts.Queries(request.Work)
+        );
     }
 
     /// <summary>
@@ -99,13 +106,17 @@ internal sealed class TransactionParticipant(
                 return new(TransactResult.Failed(refused));
             if (
                 !HasPrepared
+                && !_replica.HasRuns
                 && leadership.Log!.HasLease
                 && Transact(request, long.MaxValue) is { Blocked: null } attempted
             )
                 return attempted.Answer;
         }
 
-        return leadership.RunAsync(timeout => Transact(request, timeout));
+        return leadership.RunAsync(
+            timeout => Transact(request, timeout),
+            () => TransactEvaluation.KeysRead(request.Request)
+        );
     }
 
     /// <summary>
@@ -412,13 +423,7 @@ internal sealed class TransactionParticipant(
         if (FindStamp(request.Request.Idempotency, TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => RepeatedAnswers.OfTransaction(record, request.Transaction));
         if (decisions.TryFindDecided(request.Transaction, out var decided))
-        {
-            return Attempted<TransactResult>.Once(
-                new(decided),
-                failure => TransactResult.Failed(WithTransaction(failure, request.Transaction)),
-                done => Recall(request, done.Version)
-            );
-        }
+            return new(RecallAsync(request, decided), Blocked: null);
 
         if (State.Commits.MayHaveForgotten(request.Transaction))
             return TransactResult.Failed(TransactionDecisions.Forgotten(request.Transaction));
@@ -427,21 +432,38 @@ internal sealed class TransactionParticipant(
         return null;
     }
 
-    /// <summary>
-    /// Returns the answer of a transaction that has committed, with its reads if they can be found again. Takes the
-    /// gate.
-    /// </summary>
-    private TransactResult Recall(RangeTransact request, Timestamp commit)
+    /// <summary>Returns the answer of a decided transaction, with its reads if they can be found again.</summary>
+    private async ValueTask<TransactResult> RecallAsync(RangeTransact request, Task<WriteResult> decided)
     {
-        lock (_replica.Gate)
+        var done = await decided;
+        if (done.Failure is { } failure)
+            return TransactResult.Failed(WithTransaction(failure, request.Transaction));
+        var bare = new TransactResult
         {
-            return (leadership.Refusal is null ? _evaluation.Recall(request, _replica.Store, commit) : null)
-                ?? new TransactResult
+            Committed = true,
+            CommitTimestamp = done.Version,
+            Transaction = request.Transaction,
+        };
+        for (var fetched = new FetchedAnswers(); ; )
+        {
+            try
+            {
+                lock (_replica.Gate)
                 {
-                    Committed = true,
-                    CommitTimestamp = commit,
-                    Transaction = request.Transaction,
-                };
+                    if (leadership.Refusal is not null)
+                        return bare;
+                    using (_replica.Store.Using(fetched))
+                        return _evaluation.Recall(request, _replica.Store, done.Version) ?? bare;
+                }
+            }
+            catch (FetchNeededException needed)
+            {
+                var reads = TransactEvaluation
+                    .KeysRead(request.Request)
+                    .Select(read => read with { UpTo = done.Version.Previous });
+                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is not null)
+                    return bare;
+            }
         }
     }
 

@@ -37,6 +37,9 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
     /// <summary>Whether an append is under way.</summary>
     public bool InFlight { get; set; }
 
+    /// <summary>Before this time no repair of its runs begins; the end of time while one is under way.</summary>
+    public long RepairAt { get; set; } = long.MinValue;
+
     /// <summary>When the last request left, and its number in the order of sending.</summary>
     public long SentAt { get; set; }
 

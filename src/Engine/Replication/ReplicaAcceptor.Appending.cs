@@ -1,3 +1,4 @@
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -237,11 +238,17 @@ public sealed partial class ReplicaAcceptor
                 NextLsn = verified.Next,
                 Recovery = _recovery,
             };
-        var isPaused = IsPaused;
+        var (isPaused, isDamaged) = (IsPaused, Replica.HasDamagedRun);
         return Answer(AppendOutcome.Accepted) with
         {
             DurableLsn = ReplicationFaults.AckLastLsn ? log.LastLsn : verified,
-            Detail = full ?? (isPaused ? "its node has no memory to apply records" : null),
+            Detail = full
+                ?? (
+                    isPaused ? "its node has no memory to apply records"
+                    : isDamaged ? LayerStack.DamagedDetail
+                    : null
+                ),
+            RepairFrom = isDamaged ? log.CheckpointLsn : null,
             Memory = isPaused ? MemoryLevel.Exhausted : Replica.Options.Memory.Level,
         };
     }

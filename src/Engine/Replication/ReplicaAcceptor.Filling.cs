@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -38,8 +39,13 @@ public sealed partial class ReplicaAcceptor
     {
         ArgumentNullException.ThrowIfNull(old);
         ArgumentNullException.ThrowIfNull(split);
-        return TryFill(split.Lsn, split.Epoch, split.Timestamp, split.Head.Voters, into =>
-            old.TryCopy(split, into, cancellationToken)
+        return TryFill(
+            split.Lsn,
+            split.Epoch,
+            split.Timestamp,
+            split.Head.Voters,
+            old.NeedsRunsForCopy(),
+            (into, sink) => old.TryCopy(split, into, sink, cancellationToken)
         );
     }
 
@@ -51,7 +57,8 @@ public sealed partial class ReplicaAcceptor
         Epoch epoch,
         Timestamp timestamp,
         RangeConfiguration voters,
-        Func<BlockWriter, bool> tryCopy
+        bool asRuns,
+        Func<BlockWriter, RunSink?, bool> tryCopy
     )
     {
         SnapshotInstall install;
@@ -72,14 +79,16 @@ public sealed partial class ReplicaAcceptor
             _snapshots.GiveUp();
             if (Replica.Promise.PromisedEpoch < epoch)
                 Replica.WritePromise(Replica.Promise with { PromisedEpoch = epoch });
-            install = Replica.Log.BeginInstall(lsn, epoch, timestamp, ConfigurationCodec.Encode(voters));
+            install = Replica.Log.BeginInstall(lsn, epoch, timestamp, ConfigurationCodec.Encode(voters), asRuns);
             _filling = true;
         }
 
         try
         {
-            if (!tryCopy(install.WriteBlock))
+            using var sink = asRuns ? new RunSink(Replica.RunFiles!, install.WriteBlock) : null;
+            if (!tryCopy(sink is null ? install.WriteBlock : sink.Write, sink))
                 return false;
+            sink?.Finish();
             lock (_turn)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);

@@ -114,9 +114,11 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// Whether it leaves committed records in its log, because its node has no memory for them. It still appends,
     /// acknowledges and votes, which need only the disk.
     /// </summary>
-    public bool IsPaused => Replica.LacksRoom || (MustPause && Applier.HasUnapplied);
+    public bool IsPaused =>
+        Replica.LacksRoom || (MustPause && !Replica.Options.Memory.IsFlushBehind && Applier.HasUnapplied);
 
-    private bool MustPause => Replica.Options.Memory.Level == MemoryLevel.Exhausted && Replica.Range != RangeId.Meta;
+    private bool MustPause =>
+        Replica.Options.Memory.CountedLevel == MemoryLevel.Exhausted && Replica.Range != RangeId.Meta;
 
     /// <summary>The newest configuration in its log, committed or not.</summary>
     public RangeConfiguration Configuration
@@ -216,6 +218,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
         {
             deposed = TakeDeposed(contender.Candidate);
             _contender = contender;
+            if (Replica.IsBeingRepaired)
+                _snapshots.GiveUp();
         }
 
         deposed?.OnDeposed(Replica.Promise.PromisedEpoch.Next);
@@ -285,6 +289,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
                 if (Applier.ApplySome())
                     return;
             }
+
+            if (!mayPause)
+                Replica.Options.Runs?.AwaitRoom();
 
             // A backlog must not need more memory than its records took when they were new.
             var isCollecting = Replica.Options.Memory.Level >= MemoryLevel.Full && Replica.HasGarbage;

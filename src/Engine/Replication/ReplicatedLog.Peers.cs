@@ -294,6 +294,8 @@ internal sealed partial class ReplicatedLog
                     (peer.Recovery, peer.RejoinLsn) = (Guid.Empty, Lsn.Zero);
                     peer.SentBytes += request.Records.Length;
                     Acknowledge(peer, answer.DurableLsn, sending, request.LeaseTimestamp);
+                    if (answer.RepairFrom is { } from)
+                        BeginRepair(peer, from);
                     break;
                 case AppendOutcome.Gap or AppendOutcome.Conflict when sending.IsBesideSnapshot:
                     break; // the position that it names may be from before the snapshot's last block

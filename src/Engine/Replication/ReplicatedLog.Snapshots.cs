@@ -1,3 +1,4 @@
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 
@@ -26,9 +27,9 @@ internal sealed partial class ReplicatedLog
 
         try
         {
-            using var checkpoint = _acceptor.Replica.Log.OpenNewestCheckpoint();
-            if (checkpoint is not null && await SendBlocksAsync(peer, checkpoint))
-                installed = checkpoint.Lsn;
+            using var source = OpenSnapshot();
+            if (source is not null && await SendBlocksAsync(peer, source, isRepair: false))
+                installed = source.Checkpoint.Lsn;
         }
         catch (Exception exception)
         {
@@ -50,19 +51,21 @@ internal sealed partial class ReplicatedLog
         Pump();
     }
 
+    private SnapshotSource? OpenSnapshot() => SnapshotSource.Open(_acceptor.Replica.Log, _acceptor.Replica.RunFiles);
+
     /// <returns>Whether everything is installed.</returns>
-    private async Task<bool> SendBlocksAsync(Peer peer, CheckpointReader checkpoint)
+    private async Task<bool> SendBlocksAsync(Peer peer, SnapshotSource source, bool isRepair)
     {
-        var count = (int)checkpoint.BlockCount;
+        var (checkpoint, count) = (source.Checkpoint, source.Count);
         var silent = 0;
         var began = _time.GetTimestamp();
         var due = TimeSpan.Zero;
         for (var index = 0; index < count; )
         {
             await PaceAsync(began, due);
-            if (!IsWanted(peer))
+            if (!IsWanted(peer) || (isRepair && peer.IsTakingSnapshot))
                 return false;
-            var block = checkpoint.ReadBlock(index).ToArray();
+            var block = await source.ReadAsync(index);
             var answer = await _transport.SnapshotAsync(
                 peer.Replica,
                 new SnapshotChunk
@@ -78,6 +81,7 @@ internal sealed partial class ReplicatedLog
                     Count = count,
                     Crc = Crc32C.Compute(block),
                     Block = block,
+                    IsRepair = isRepair,
                     Fingerprint = ReplicationFaults.BreakOffTransfers ? 0 : checkpoint.Fingerprint,
                 }
             );

@@ -16,6 +16,10 @@ public sealed partial class RangeReplica
     /// <summary>Bytes of large records that a leader has proposed and not applied. Guarded by the gate.</summary>
     internal long ProposedBytes { get; set; }
 
+    /// <summary>Whether the checkpoint has its versions in itself, and they do not fit.</summary>
+    private bool LoadsIntoRuns =>
+        _unloaded is { HasRuns: false } && !_account.HasReservation && ShouldBypassMemory(Log.CheckpointBytes);
+
     /// <summary>
     /// Reserves room for <see cref="Load"/>, by the size of the checkpoint. The log behind it counts as it is applied:
     /// its size says little, because thresholds in it free memory.
@@ -25,7 +29,7 @@ public sealed partial class RangeReplica
     {
         lock (Gate)
         {
-            _lacksRoom = _unloaded is not null && !_account.TryReserve(Log.CheckpointBytes);
+            _lacksRoom = _unloaded is not null && !LoadsIntoRuns && !_account.TryReserve(Log.CheckpointBytes);
             return _lacksRoom ? Options.Memory.DescribeNoRoom(Log.CheckpointBytes) : null;
         }
     }
@@ -38,5 +42,9 @@ public sealed partial class RangeReplica
     }
 
     /// <summary>Tells the guard the present size. Call it after a batch of changes, with the gate.</summary>
-    internal void CountMemory() => _account.Set(_state.AllocatedBytes + ProposedBytes);
+    internal void CountMemory()
+    {
+        _account.Set(_state.AllocatedBytes + ProposedBytes);
+        Options.Runs?.Cache.Trim();
+    }
 }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -74,6 +75,9 @@ public sealed partial class RangeReplica
 
         try
         {
+            using var flushing = _flushing.EnterScope();
+            if (HasRuns)
+                return TryCutRuns(split);
             for (var more = true; more; )
             {
                 lock (Gate)
@@ -82,7 +86,7 @@ public sealed partial class RangeReplica
                         return true; // a snapshot has replaced the state
                     try
                     {
-                        more = _state.Store.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
+                        more = _state.Store.Table.RemoveSlice(split.Head.Key.Span, RemovedPerSlice);
                         CountMemory();
                     }
                     catch (OutOfMemoryException)
@@ -136,7 +140,7 @@ public sealed partial class RangeReplica
     /// False if the state is gone, or while a checkpoint is being written. That is then finished at full speed, and the
     /// caller must look again.
     /// </returns>
-    internal bool TryCopy(RangeSplit split, BlockWriter into, CancellationToken cancellationToken)
+    internal bool TryCopy(RangeSplit split, BlockWriter into, RunSink? sink, CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _checkpointing, 1) != 0)
         {
@@ -146,6 +150,12 @@ public sealed partial class RangeReplica
 
         try
         {
+            using var flushing = _flushing.EnterScope();
+            if (HasRuns && sink is null)
+                return false;
+            if (HasRuns)
+                Flush();
+            StoreView? view;
             RangeState state;
             RangeStateCheckpoint copy;
             lock (Gate)
@@ -154,14 +164,18 @@ public sealed partial class RangeReplica
                     return false; // a snapshot has replaced the state, and what belongs to the new range is gone
                 state = _state;
                 copy = state.BeginCopy(split);
+                view = HasRuns ? Store.OpenView() : null;
             }
 
             try
             {
+                if (view is not null)
+                    sink!.Take(view.Layers, split.Head.Key.ToArray(), split.GcThreshold);
                 state.WriteBlocks(copy, into, Options.CheckpointBlockBytes, Gate, cancellationToken);
             }
             finally
             {
+                view?.Dispose();
                 lock (Gate)
                     state.EndCheckpoint(copy);
             }
@@ -171,6 +185,42 @@ public sealed partial class RangeReplica
         finally
         {
             Volatile.Write(ref _checkpointing, 0);
+        }
+    }
+
+    /// <summary>
+    /// Returns a key that divides the range into halves of about one size; null if it has none. Blocks.
+    /// </summary>
+    internal byte[]? FindMiddle()
+    {
+        if (HasRuns)
+            Flush();
+        return Read(table => table.SplitKeyNearMiddle(), VersionSamples.FindMiddle);
+    }
+
+    /// <returns>False if a merge came between.</returns>
+    private bool TryCutRuns(RangeSplit split)
+    {
+        Flush();
+        StoreView view;
+        lock (Gate)
+        {
+            if (UnfinishedSplit != split)
+                return true;
+            view = Store.OpenView();
+        }
+
+        using (view)
+        {
+            using var writer = new RunWriter(RunFiles!);
+            var lower = RunSplitting.Below(view.Layers, split.Head.Key.ToArray(), writer);
+            lock (Gate)
+            {
+                if (!Store.Stack!.TryReplace(view.Layers, lower))
+                    return false;
+                _lastSplit = _state.Splits.Dequeue().Lsn;
+                return true;
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -47,7 +48,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         RangeReplicaOptions options,
         HybridLogicalClock clock,
         WriteAheadLog log,
-        HardStateFile hardState
+        HardStateFile hardState,
+        IWalFileSystem files
     )
     {
         Options = options;
@@ -59,6 +61,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         Promise = hardState.Read()
             ?? (options.IsUnfilled && !SplittingFaults.UnfilledVotes ? ReplicaFiles.Unfilled : ReplicaFiles.NoPromise);
         Configurations = new ConfigurationLog(options.InitialConfiguration);
+        RunFiles = options.Runs is { } runs ? new(runs, files, log, Gate) : null;
     }
 
     /// <summary>The range.</summary>
@@ -94,7 +97,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// The state is not loaded. Check <see cref="IsLoaded"/> first: keys that are not in memory must not count as
     /// absent.
     /// </exception>
-    internal MvccStore Store => IsLoaded ? _state.Store : throw NotLoaded;
+    internal VersionStore Store => IsLoaded ? _state.Store : throw NotLoaded;
 
     internal TransactionState Transactions => _state != Dropped ? _state.Transactions : throw NotLoaded;
 
@@ -146,13 +149,15 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 options,
                 clock,
                 log,
-                HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation)
+                HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation),
+                files
             );
             if (ReplicaFiles.LostPromiseReason(log, replica.Promise) is { } lost)
                 throw new WalCorruptionException(options.Directory, 0, lost);
             replica.Recover();
             if (replica.Promise.ReplicaState == (byte)ReplicaState.Member)
                 log.DropAside(); // a crash interrupted Rejoin
+            options.Runs?.Add(replica);
             return replica;
         }
         catch
@@ -185,7 +190,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             RangeState state;
             try
             {
-                state = RangeState.Read(checkpoint, Options.Capacity);
+                state = LoadsIntoRuns
+                    ? RangeState.ReadIntoRuns(checkpoint, Options.Capacity, RunFiles!)
+                    : ReadState(checkpoint);
             }
             catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
             {
@@ -283,10 +290,13 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             {
                 // Reads go on with the old state, unless the node cannot hold both.
                 if (IsLoaded && !Options.Memory.AskForRoom(Log.CheckpointBytes))
+                {
+                    _state.Store.Dispose();
                     (_unloaded, _state) = (checkpoint, new RangeState(Options.Capacity));
+                }
             }
 
-            var state = RangeState.Read(checkpoint, Options.Capacity);
+            var state = ReadState(checkpoint);
             lock (Gate)
             {
                 TakeState(state);
@@ -304,6 +314,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     {
         if (_state == Dropped)
             throw NotLoaded;
+        _state.Store.Dispose();
         _state = state;
         _unloaded = null;
         _account.Release();
@@ -359,43 +370,58 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         try
         {
             _pace = pace;
-            RangeState state;
-            RangeStateCheckpoint checkpoint;
-            Lsn start;
-            byte[] meta;
-            long stateBytes;
-            lock (Gate)
-            {
-                if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
-                    return null;
-                state = _state;
-                (start, stateBytes) = (AppliedLsn, state.Store.PayloadBytes);
-                meta = ConfigurationCodec.Encode(Configurations.At(start));
-                checkpoint = state.BeginCheckpoint();
-            }
-
-            try
-            {
-                using var writer = Log.BeginCheckpoint(start, meta, pace);
-                state.WriteBlocks(checkpoint, writer.WriteBlock, Options.CheckpointBlockBytes, Gate, cancellationToken);
-                writer.Commit();
-            }
-            finally
-            {
-                lock (Gate)
-                    state.EndCheckpoint(checkpoint);
-            }
-
-            lock (Gate)
-                Configurations.Forget(start);
-            Log.Trim(stateBytes, KeptAfter(start), pace, cancellationToken);
-            return start;
+            Lsn? written = null;
+            lock (_flushing)
+                ChangeCheckpoints(() => written = WriteCheckpoint(pace, cancellationToken));
+            RunFiles?.Sweep();
+            return written;
         }
         finally
         {
             _pace = null;
             Volatile.Write(ref _checkpointing, 0);
         }
+    }
+
+    private Lsn? WriteCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        RangeState state;
+        RangeStateCheckpoint checkpoint;
+        Lsn start;
+        byte[] meta;
+        long stateBytes;
+        lock (Gate)
+        {
+            if (!IsLoaded || WaitsForRepair || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
+                return null;
+            state = _state;
+            (start, stateBytes) = (AppliedLsn, state.Store.PayloadBytes);
+            if (HasRuns)
+                Log.NoteStateBytes(stateBytes);
+            meta = ConfigurationCodec.Encode(Configurations.At(start));
+            if (HasRuns)
+                state.Store.Freeze(RunFiles!, mayCollect: true);
+            checkpoint = state.BeginCheckpoint();
+        }
+
+        try
+        {
+            if (HasRuns)
+                FlushFrozen();
+            RunCheckpoint.Write(Log, start, meta, state.Store.Stack, pace, writer =>
+                state.WriteBlocks(checkpoint, writer.WriteBlock, Options.CheckpointBlockBytes, Gate, cancellationToken)
+            );
+        }
+        finally
+        {
+            lock (Gate)
+                state.EndCheckpoint(checkpoint);
+        }
+
+        lock (Gate)
+            Configurations.Forget(start);
+        Log.Trim(stateBytes, KeptAfter(start), pace, cancellationToken);
+        return start;
     }
 
     /// <summary>The first record that the log needs after a checkpoint.</summary>
@@ -420,7 +446,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
         try
         {
-            install.Commit();
+            ChangeCheckpoints(install.Commit);
             try
             {
                 Reload();
@@ -469,12 +495,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         GcProgress progress;
         lock (Gate)
         {
-            if (!IsLoaded || (_state.Splits.Count > 0 && !SplittingFaults.CollectMeanwhile))
+            if (!IsLoaded || HasRuns || (_state.Splits.Count > 0 && !SplittingFaults.CollectMeanwhile))
                 return true;
             Log.NoteStateBytes(Store.PayloadBytes);
             try
             {
-                progress = Store.CollectSlice(maxKeys);
+                progress = Store.Table.CollectSlice(maxKeys);
                 CountMemory();
             }
             catch (OutOfMemoryException)
@@ -495,7 +521,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         get
         {
             lock (Gate)
-                return IsLoaded && _state.Splits.Count == 0 && Store.CollectionPending;
+                return IsLoaded && _state.Splits.Count == 0 && !HasRuns && Store.Table.CollectionPending;
         }
     }
 
@@ -503,18 +529,19 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// Returns a GC threshold after which the replica gives disk space back; null if none would free enough. Walks over
     /// all versions with the gate, so it is for a replica that is idle.
     /// </summary>
-    public Timestamp? FindShrinkingThreshold()
-    {
-        lock (Gate)
-            return IsLoaded
-                ? Store.FindThresholdThatFrees(bytes => Options.Wal.IsWorthShrinking(Store.PayloadBytes, bytes))
-                : null;
-    }
+    public Timestamp? FindShrinkingThreshold() =>
+        !IsLoaded || HasDamagedRun
+            ? null
+            : Read(
+                table => table.FindThresholdThatFrees(bytes => Options.Wal.IsWorthShrinking(table.PayloadBytes, bytes)),
+                view => VersionSamples.FindGarbageThreshold(view, Timestamp.Max)
+            );
 
     /// <summary>Bytes written to the log since it was opened.</summary>
     public long LoggedBytes => Log.Counters.Bytes;
 
-    (long? Keys, long Bytes) ILoggedReplica.Size => (IsLoaded ? GetFigures().Keys : null, Log.BytesToCopy);
+    (long? Keys, long Bytes) ILoggedReplica.Size =>
+        (IsLoaded ? GetFigures().Keys : null, Log.BytesToCopy + _state.Store.RunBytes);
 
     long ILoggedReplica.AllocatedBytes
     {
@@ -531,8 +558,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         lock (Gate)
             return IsLoaded
                 && _state.Splits.Count == 0
+                && !WaitsForRepair
                 && (
-                    Log.ShouldCheckpoint(Store.PayloadBytes + Transactions.ResultBytes)
+                    Store.Stack is { HasReplacedFiles: true }
+                    || (WantedCheckpoint > Log.CheckpointLsn && AppliedLsn >= WantedCheckpoint)
+                    || Log.ShouldCheckpoint(Store.PayloadBytes + Transactions.ResultBytes)
                     || Log.ShouldShrink(Store.PayloadBytes, KeptAfter(AppliedLsn))
                 );
     }
@@ -550,13 +580,14 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
     /// <summary>
     /// A copy for reading, with the state that the whole log would give. Its last records may never commit, so this
-    /// replica must not apply them. The copy shares the files: do not dispose it. Blocks.
+    /// replica must not apply them. The copy shares the files: dispose only its store. Blocks.
     /// </summary>
     internal RangeReplica ReadWholeLog()
     {
+        using var all = RunFiles?.Hold(runs: null);
         using var checkpoint = Log.OpenNewestCheckpoint();
         var copy = (RangeReplica)MemberwiseClone();
-        (copy._state, copy._unloaded) = (RangeState.Read(checkpoint, Options.Capacity), null);
+        (copy._state, copy._unloaded) = (ReadState(checkpoint), null);
         foreach (var record in Log.ReplayFrom((checkpoint?.Lsn ?? Lsn.Zero).Next))
             copy._state.Apply(record);
         return copy;
@@ -594,6 +625,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
         lock (Gate)
             _account.Close();
+        Options.Runs?.Remove(this);
+        RunFiles?.Dispose();
         Log.Dispose();
     }
 
@@ -618,6 +651,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         Clock.Restore(Log.LastTimestamp);
         _unloaded = checkpoint;
     }
+
+    private RangeState ReadState(CheckpointReader? checkpoint) =>
+        RangeState.Read(checkpoint, Options.Capacity, RunFiles);
 
     private ConfigurationLog ConfigurationsOf(CheckpointReader? checkpoint) =>
         new(

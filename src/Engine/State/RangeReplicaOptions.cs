@@ -1,5 +1,6 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -35,6 +36,9 @@ public sealed record RangeReplicaOptions(
 
     /// <summary>The usual size of a checkpoint's blocks. The replica's gate is held while one is made.</summary>
     internal int CheckpointBlockBytes { get; init; } = 256 << 10;
+
+    /// <summary>Null if the replica must keep all versions in memory.</summary>
+    internal RunStorage? Runs { get; init; }
 
     internal RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 
@@ -15,7 +16,7 @@ namespace GrainDb.Engine.State;
 internal sealed class RangeState(RangeCapacity capacity)
 {
     /// <summary>The versions of all keys.</summary>
-    public MvccStore Store { get; } = new();
+    public VersionStore Store { get; } = new();
 
     /// <summary>Intents, decisions and results.</summary>
     public TransactionState Transactions { get; } = new(capacity);
@@ -27,10 +28,14 @@ internal sealed class RangeState(RangeCapacity capacity)
     public Queue<RangeSplit> Splits { get; } = new();
 
     /// <summary>Whether a change may have ended half way. Then no checkpoint may be made of this state.</summary>
-    public bool IsTorn { get; set; }
+    public bool IsTorn
+    {
+        get => Store.Table.IsTorn;
+        set => Store.Table.IsTorn = value;
+    }
 
     /// <summary>About the memory that it takes.</summary>
-    public long AllocatedBytes => Store.AllocatedBytes + Store.RecentBytes + Transactions.AllocatedBytes;
+    public long AllocatedBytes => Store.AllocatedBytes + Store.Table.RecentBytes + Transactions.AllocatedBytes;
 
     /// <summary>Applies a record.</summary>
     /// <returns>Whether the record changed the content of a checkpoint.</returns>
@@ -50,11 +55,11 @@ internal sealed class RangeState(RangeCapacity capacity)
                 Write(RangeWriteCodec.Decode(payload), record.Timestamp);
                 return true;
             case RangeRecordType.GcThreshold:
-                Store.SetGcThreshold(new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(record.Payload.Span)));
+                Store.Table.SetGcThreshold(new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(record.Payload.Span)));
                 Transactions.Expire(record.Timestamp);
                 return true;
             case RangeRecordType.Prepare or RangeRecordType.Resolve or RangeRecordType.Commit:
-                Transactions.Apply(record.Type, record.Timestamp, record.Payload, Store);
+                Transactions.Apply(record.Type, record.Timestamp, record.Payload, Store.Table);
                 return true;
             case RangeRecordType.Split:
                 var head = SplitCodec.Decode(record.Payload);
@@ -80,7 +85,7 @@ internal sealed class RangeState(RangeCapacity capacity)
     private void Write(IEnumerable<RangeWriteCodec.Entry> writes, Timestamp commit)
     {
         foreach (var write in writes)
-            Store.Apply(write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, write.Stored.Span);
+            Store.Table.Apply(write.Key.Span, commit, write.IsTombstone, write.ExpiresAt, write.Stored.Span);
     }
 
     /// <summary>
@@ -93,25 +98,33 @@ internal sealed class RangeState(RangeCapacity capacity)
             return;
         var threshold = payload.Timestamp();
         foreach (var (key, version) in VersionBlock.Decode(payload.Rest))
-            Store.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
-        Store.SetGcThreshold(threshold);
+            Store.Table.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
+        Store.Table.SetGcThreshold(threshold);
     }
 
     /// <summary>Begins a checkpoint of the present state. <see cref="EndCheckpoint"/> must always follow.</summary>
     public RangeStateCheckpoint BeginCheckpoint()
     {
         var transactions = Transactions.Capture(); // first: if memory runs out, nobody ends the store's checkpoint
-        return new(Store.BeginCheckpoint(), transactions, Bound);
+        return new(Store.HasLayers ? null : Store.Table.BeginCheckpoint(), transactions, Bound);
     }
 
     /// <summary>
     /// Begins to copy the state of a range that was split off. <see cref="EndCheckpoint"/> must always follow.
     /// </summary>
     public RangeStateCheckpoint BeginCopy(RangeSplit split) =>
-        new(Store.BeginCopy(split.Head.Key.Span, split.GcThreshold), split.Transactions, Bound: null);
+        new(
+            Store.HasLayers ? null : Store.Table.BeginCopy(split.Head.Key.Span, split.GcThreshold),
+            split.Transactions,
+            Bound: null
+        );
 
     /// <summary>Ends a checkpoint, whether it is complete or not.</summary>
-    public void EndCheckpoint(RangeStateCheckpoint checkpoint) => Store.EndCheckpoint(checkpoint.Versions);
+    public void EndCheckpoint(RangeStateCheckpoint checkpoint)
+    {
+        if (checkpoint.Versions is { } versions)
+            Store.Table.EndCheckpoint(versions);
+    }
 
     /// <summary>
     /// Writes the blocks of a checkpoint: first the versions in slices, between which other work continues, and then
@@ -130,9 +143,8 @@ internal sealed class RangeState(RangeCapacity capacity)
         CancellationToken cancellationToken
     )
     {
-        var block = new ArrayBufferWriter<byte>(maxBlockBytes);
-        bool more;
-        do
+        var block = new ArrayBufferWriter<byte>();
+        while (checkpoint.Versions is { IsComplete: false })
         {
             cancellationToken.ThrowIfCancellationRequested();
             block.ResetWrittenCount();
@@ -142,11 +154,11 @@ internal sealed class RangeState(RangeCapacity capacity)
                 if (IsTorn)
                     throw OutOfMemory.NewException();
 #pragma warning restore MA0012
-                more = Store.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
+                Store.Table.WriteSlice(checkpoint.Versions, block, maxBlockBytes);
             }
 
             into(block.WrittenSpan);
-        } while (more);
+        }
         foreach (var transactionBlock in checkpoint.Transactions.Blocks(maxBlockBytes))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -160,29 +172,45 @@ internal sealed class RangeState(RangeCapacity capacity)
     /// <summary>Reads the state from a checkpoint; empty without one.</summary>
     /// <exception cref="WalCorruptionException">The checkpoint is damaged.</exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content.</exception>
-    public static RangeState Read(CheckpointReader? checkpoint, RangeCapacity capacity)
+    public static RangeState Read(CheckpointReader? checkpoint, RangeCapacity capacity, RunDirectory? runs)
     {
         var state = new RangeState(capacity);
         foreach (var block in checkpoint?.ReadBlocks() ?? [])
-        {
-            if (RangeBound.IsBlock(block.Span))
-                state.Bound = RangeBound.Decode(block.Span);
-            else if (TransactionStateCapture.IsBlock(block.Span))
-                TransactionStateCapture.Load(block.Span, state.Transactions);
-            else
-                state.Store.LoadBlock(block.Span);
-        }
-
+            state.Load(block.Span, runs);
         return state;
+    }
+
+    /// <summary>The same for a checkpoint whose versions do not fit into memory. They become a run.</summary>
+    public static RangeState ReadIntoRuns(CheckpointReader checkpoint, RangeCapacity capacity, RunDirectory runs)
+    {
+        var state = new RangeState(capacity);
+        using var sink = new RunSink(runs, block => state.Load(block, runs));
+        foreach (var block in checkpoint.ReadBlocks())
+            sink.Write(block.Span);
+        sink.Finish();
+        state.Store.Stack?.SavedReplacements = -1; // the run replaces the checkpoint's versions
+        return state;
+    }
+
+    private void Load(ReadOnlySpan<byte> block, RunDirectory? runs)
+    {
+        if (RangeBound.IsBlock(block))
+            Bound = RangeBound.Decode(block);
+        else if (TransactionStateCapture.IsBlock(block))
+            TransactionStateCapture.Load(block, Transactions);
+        else if (RunManifest.IsBlock(block) && runs is not null)
+            Store.Load(runs, RunManifest.Decode(block.ToArray()));
+        else
+            Store.Table.LoadBlock(block);
     }
 }
 
 /// <summary>An unfinished checkpoint of a <see cref="RangeState"/>.</summary>
-/// <param name="Versions">The position in the versions.</param>
+/// <param name="Versions">The position in the versions; null if runs have them.</param>
 /// <param name="Transactions">The data about transactions when the checkpoint began.</param>
 /// <param name="Bound">Where the range ended then; null if it was never split.</param>
 internal readonly record struct RangeStateCheckpoint(
-    MvccCheckpointCursor Versions,
+    MvccCheckpointCursor? Versions,
     TransactionStateCapture Transactions,
     RangeBound? Bound
 );

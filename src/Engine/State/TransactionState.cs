@@ -1,6 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
-using GrainDb.Engine.Wal.Files;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 

@@ -22,12 +22,21 @@ public sealed partial class WriteAheadLog
     /// <exception cref="InvalidOperationException">Another snapshot is being installed; dispose it first.</exception>
     /// <exception cref="DiskFullException">The disk is full. The log continues.</exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
-    public SnapshotInstall BeginInstall(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlyMemory<byte> meta)
+    public SnapshotInstall BeginInstall(Lsn lsn, Epoch epoch, Timestamp timestamp, ReadOnlyMemory<byte> meta) =>
+        BeginInstall(lsn, epoch, timestamp, meta, hasRuns: false);
+
+    internal SnapshotInstall BeginInstall(
+        Lsn lsn,
+        Epoch epoch,
+        Timestamp timestamp,
+        ReadOnlyMemory<byte> meta,
+        bool hasRuns
+    )
     {
         ThrowIfBroken();
         if (lsn == Lsn.Zero)
             throw new ArgumentException("a snapshot needs an LSN above zero", nameof(lsn));
-        var header = _checkpoints.Header(lsn, epoch, timestamp, meta.Span);
+        var header = _checkpoints.Header(lsn, epoch, timestamp, meta.Span) with { HasRuns = hasRuns };
         if (Interlocked.Exchange(ref _installing, 1) != 0)
             throw new InvalidOperationException("another snapshot is being installed; dispose it first");
         try

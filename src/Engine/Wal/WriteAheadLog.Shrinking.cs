@@ -56,10 +56,9 @@ public sealed partial class WriteAheadLog
         if (!ShouldShrink(stateBytes, keepFrom))
             return;
         bool hasShrunk;
-        long mark;
         lock (_gate)
-            (hasShrunk, mark) = (HasShrunk(stateBytes), _checkpointedBytes);
-        _checkpoints.CopyNewest(new(_checkpoints.Installs, mark), pace, cancellationToken);
+            hasShrunk = HasShrunk(stateBytes);
+        CopyCheckpoint(pace, cancellationToken);
         TruncatePrefix(keepFrom);
         var first = Lsn.Zero;
         if (hasShrunk)
@@ -70,6 +69,15 @@ public sealed partial class WriteAheadLog
 
         lock (_gate)
             (_largestStateBytes, _wasOpenedBloated, _wantedFirstLsn) = (stateBytes, false, first);
+    }
+
+    /// <summary>Follows a checkpoint. A copy of it takes the place of the older one.</summary>
+    internal void CopyCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        long mark;
+        lock (_gate)
+            mark = _checkpointedBytes;
+        _checkpoints.CopyNewest(new(_checkpoints.Installs, mark), pace, cancellationToken);
     }
 
     private bool HasShrunk(long stateBytes) =>

@@ -209,6 +209,8 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>The size of the newest checkpoint; zero without one.</summary>
     internal long CheckpointBytes => _checkpoints.NewestBytes;
 
+    internal long ReservedFreeBytes => _options.ReservedFreeBytes;
+
     /// <summary>Counters for metrics.</summary>
     public WalCounters Counters
     {
@@ -298,7 +300,10 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <param name="pace">Limits the rate of writing; null for full speed.</param>
     /// <exception cref="ArgumentException">The LSN is not durable here, or is below the newest checkpoint.</exception>
     /// <exception cref="DiskFullException">The disk is full. The log continues.</exception>
-    public CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace = null)
+    public CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace = null) =>
+        BeginCheckpoint(startLsn, meta, pace, hasRuns: false);
+
+    internal CheckpointWriter BeginCheckpoint(Lsn startLsn, ReadOnlySpan<byte> meta, CheckpointPace? pace, bool hasRuns)
     {
         ThrowIfBroken();
         // Read first, so that a snapshot installed during the next lines is noticed.
@@ -308,7 +313,14 @@ public sealed partial class WriteAheadLog : IDisposable
         long mark;
         lock (_gate)
             mark = _appendedBytes;
-        return _checkpoints.Begin(_checkpoints.Header(startLsn, epoch, LastTimestamp, meta), new(installs, mark), pace);
+        return _checkpoints.Begin(
+            _checkpoints.Header(startLsn, epoch, LastTimestamp, meta) with
+            {
+                HasRuns = hasRuns,
+            },
+            new(installs, mark),
+            pace
+        );
     }
 
     /// <summary>

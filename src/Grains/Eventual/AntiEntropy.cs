@@ -177,7 +177,9 @@ internal sealed class AntiEntropy(
         var (id, own) = (partition.Range.Id, partition.On(node.Name)!);
         if ((host.FindOpen(id) ?? await host.FindAsync(id, own.Id)) is not { } replica || replica.Id != own.Id)
             return false;
-        if (schedule.MayVerify(VerifyInterval, Time) && !replica.VerifyTree())
+
+        // With runs this would read all of them, and the scrub does that.
+        if (!replica.HasRuns && schedule.MayVerify(VerifyInterval, Time) && !replica.VerifyTree())
         {
             // A comparison would overlook differences. Opening the replica again makes the tree from its states.
             EventualHostLog.TreeWrong(Logger, id);
@@ -220,7 +222,7 @@ internal sealed class AntiEntropy(
             || HasLeft(partition)
             || host.FindOpen(partition.Range.Id) is not { } replica
             || !schedule.MayRound(options, Time)
-            || !replica.HasForgettable(notAfter)
+            || !await replica.FetchAsync(() => replica.HasForgettable(notAfter))
         )
             return;
         IReadOnlyList<string> keepers = partition.Keyspace.Sloppy

@@ -19,7 +19,7 @@ internal sealed class EventualAnswers(EventualHost host)
 
     public async Task<StateAnswer> ReadAsync(RangeId partition, StateRequest request) =>
         await host.FindAsync(partition, request.Replica) is { } replica
-            ? replica.Read(request)
+            ? await replica.ReadAsync(request)
             : new(EventualOutcome.UnknownReplica, default, 0, NeedsRepair: true);
 
     public async Task<ExchangeAnswer> OpenExchangeAsync(RangeId partition, ExchangeRequest request) =>
@@ -34,16 +34,18 @@ internal sealed class EventualAnswers(EventualHost host)
 
     public async Task<LeafAnswer> GetLeafAsync(RangeId partition, LeafRequest request) =>
         await FindToCompareAsync(partition, request.Replica) is { } replica
-            ? replica.GetLeaf(request)
+            ? await replica.FetchAsync(() => replica.GetLeaf(request))
             : new(EventualOutcome.UnknownReplica, [], IsLast: true);
 
     public async Task<StatesAnswer> GetStatesAsync(RangeId partition, StatesRequest request) =>
         await FindToCompareAsync(partition, request.Replica) is { } replica
-            ? replica.GetStates(request)
+            ? await replica.FetchAsync(() => replica.GetStates(request))
             : new(EventualOutcome.UnknownReplica, 0, []);
 
     public async Task<StatesPage> ExportAsync(RangeId partition, StatesExport request) =>
-        await host.FindAsync(partition, request.Replica) is { } replica ? replica.Export(request) : StatesPage.Refused;
+        await host.FindAsync(partition, request.Replica) is { } replica
+            ? await replica.FetchAsync(() => replica.Export(request))
+            : StatesPage.Refused;
 
     public async Task<RoundAnswer> StepAsync(RangeId partition, RoundRequest request) =>
         await FindToCompareAsync(partition, request.Replica) is { } replica

@@ -1,3 +1,7 @@
+using GrainDb.Engine.Life;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Replicas;
+
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
@@ -36,6 +40,17 @@ internal sealed class CheckpointRate(
             return Math.Max(leastBytesPerSecond, _measured);
         }
     }
+
+    public static CheckpointRate Of(NodeReplicas replicas, StorageOptions options, TimeProvider time) =>
+        new(
+            options.CheckpointBytesPerSecond,
+            () =>
+                replicas
+                    .Open.Select(slot => slot.Logged)
+                    .OfType<ILoggedReplica>()
+                    .Select(replica => ((object)replica, replica.LoggedBytes)),
+            time
+        );
 
     /// <summary>Misses what a replica logs between the last measurement and its closing.</summary>
     private void Measure(TimeSpan passed)

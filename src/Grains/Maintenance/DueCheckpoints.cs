@@ -21,7 +21,7 @@ internal sealed class DueCheckpoints(
     ILogger<DueCheckpoints> logger
 ) : BackgroundLoop(time, logger)
 {
-    private CheckpointRate Rate => field ??= new(options.CheckpointBytesPerSecond, Logged, Time);
+    private CheckpointRate Rate => field ??= CheckpointRate.Of(replicas, options, Time);
 
     protected override TimeSpan Period => options.MaintenanceInterval;
 
@@ -49,10 +49,4 @@ internal sealed class DueCheckpoints(
             && SplitLeftovers.WouldBeCopied(meta.Current, strong)
             && strong.UnfinishedSplit is null
         );
-
-    private IEnumerable<(object Replica, long Logged)> Logged() =>
-        replicas
-            .Open.Select(slot => slot.Logged)
-            .OfType<ILoggedReplica>()
-            .Select(replica => ((object)replica, replica.LoggedBytes));
 }

@@ -11,16 +11,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Tells the node's <see cref="MemoryGuard"/> what only the host knows: whether the heap is nearly full, and whether
-/// older nodes run. Reports the guard's figures in the log and in metrics.
+/// Tells the node's <see cref="MemoryGuard"/> what only the host knows: whether the heap is nearly full.
+/// Reports the guard's figures in the log and in metrics.
 /// </summary>
-internal sealed class MemoryWatch(
-    NodeOptions node,
-    NodeStorage storage,
-    MetaCache meta,
-    TimeProvider time,
-    ILogger<MemoryWatch> logger
-) : BackgroundLoop(time, logger)
+internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<MemoryWatch> logger)
+    : BackgroundLoop(time, logger)
 {
     private const double FullHeapShare = 0.85;
 
@@ -48,7 +43,6 @@ internal sealed class MemoryWatch(
 
     protected override Task RoundAsync(CancellationToken stopping)
     {
-        _memory.HasOlderPeers = meta.Current?.AllNodesKnow(NodeRow.FormatOf030) != true;
         LookAtHeap();
         LogChange();
         ReportSwallowed();

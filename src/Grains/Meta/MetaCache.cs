@@ -357,6 +357,7 @@ internal sealed class MetaCache : ICatalog
     {
         if (_current is null && snapshot.Failovers is [.., var last])
             FailoverBeforeStart = last.Id;
+        _storage.Memory.HasOlderPeers = !snapshot.AllNodesKnow(NodeRow.FormatOf030);
         _current = snapshot;
     }
 

@@ -57,6 +57,10 @@ internal sealed class DiskThreads : IDisposable
             Raise(waiting);
     }
 
+    /// <summary>Runs work on the pool that may wait for the disk.</summary>
+    public static void Schedule(Action work) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static work => work(), work, preferLocal: false);
+
     public void Leave() => Interlocked.Decrement(ref _waiting);
 
     public void Dispose() => _timer.Dispose();

@@ -37,9 +37,11 @@ internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time)
 
     public IWalFile Open(string path) => new MeteredFile(inner.Open(path), time);
 
-    public IWalFile OpenRead(string path) => inner.OpenRead(path);
+    public IWalFile OpenRead(string path) => new MeteredFile(inner.OpenRead(path), time);
 
     public void Delete(string path) => inner.Delete(path);
+
+    public void Link(string from, string to) => inner.Link(from, to);
 
     public void Rename(string from, string to) => inner.Rename(from, to);
 
@@ -49,11 +51,33 @@ internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time)
 
     private sealed class MeteredFile(IWalFile file, TimeProvider time) : IWalFile
     {
+        private const int SlowReadsInRow = 2;
+
+        private static readonly TimeSpan SlowRead = TimeSpan.FromMicroseconds(60);
+
+        private int _slowReads;
+
         public string Path => file.Path;
 
         public long Length => file.Length;
 
-        public int Read(long offset, Span<byte> destination) => file.Read(offset, destination);
+        public int Read(long offset, Span<byte> destination)
+        {
+            // Most reads come from the system's cache. More threads would only slow these down.
+            var (started, isAnnounced) = (time.GetTimestamp(), _slowReads >= SlowReadsInRow);
+            if (isAnnounced)
+                DiskThreads.OfProcess.Enter();
+            try
+            {
+                return file.Read(offset, destination);
+            }
+            finally
+            {
+                if (isAnnounced)
+                    DiskThreads.OfProcess.Leave();
+                _slowReads = time.GetElapsedTime(started) > SlowRead ? Math.Min(_slowReads + 1, SlowReadsInRow) : 0;
+            }
+        }
 
         public void Write(long offset, ReadOnlySpan<byte> source) => file.Write(offset, source);
 

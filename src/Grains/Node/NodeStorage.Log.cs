@@ -32,4 +32,10 @@ internal static partial class NodeStorageLog
 
     [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the catalog; trying again later")]
     public static partial void MetaRangeNotSaved(ILogger logger, Exception exception);
+
+    [LoggerMessage(1150, LogLevel.Error, "{Damage}; another replica repairs it if there is a sound one")]
+    public static partial void DamagedRun(ILogger logger, string damage);
+
+    [LoggerMessage(1151, LogLevel.Warning, "a flush or merge of runs failed, and is tried again: {Reason}")]
+    public static partial void RunNotWritten(ILogger logger, string reason);
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -29,6 +30,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
     private volatile MetaPlace? _metaPlace;
+    private long _runFailures;
 
     public NodeStorage(
         NodeOptions node,
@@ -51,6 +53,12 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         );
         Files = new ReservingFileSystem(files, Room);
         Memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes) { HasOlderPeers = true };
+        Runs = new RunStorage(Memory, DiskThreads.Schedule)
+        {
+            Use = options.RunUse,
+            FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
+            Failed = TellRunFailure,
+        };
     }
 
     public IWalFileSystem Files { get; }
@@ -60,6 +68,21 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     public DiskRoom Room { get; }
 
     public MemoryGuard Memory { get; }
+
+    public RunStorage Runs { get; }
+
+    public StorageFigures Figures =>
+        new(
+            Memory.UsedBytes,
+            Memory.BudgetBytes,
+            Runs.Cache.Bytes,
+            Runs.StoredBytes,
+            Room.FreeBytes,
+            Runs.Cache.Hits,
+            Runs.Cache.Misses,
+            Runs.CountWaitingMerges(),
+            Runs.DamagedReplicas
+        );
 
     public NodeIdentity Identity => _identity ?? throw new InvalidOperationException("the data directory is not open");
 
@@ -426,6 +449,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         )
         {
             Idempotency = _node.Idempotency,
+            Runs = Runs,
             Memory = Memory,
         };
 
@@ -433,6 +457,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         new(range, entry.Id, DirectoryOf(range), _options.Wal, _options.GroupCommit, entry.Initial)
         {
             IsUnfilled = entry.IsUnfilled,
+            Runs = range == RangeId.Meta ? null : Runs,
             Memory = Memory,
         };
 
@@ -484,6 +509,13 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         {
             return 0; // opening the replica meets the error again, and reports it
         }
+    }
+
+    /// <summary>Ever more rarely, because each round tries again.</summary>
+    private void TellRunFailure(Exception exception)
+    {
+        if (long.IsPow2(Interlocked.Increment(ref _runFailures)))
+            NodeStorageLog.RunNotWritten(_logger, exception.Message);
     }
 
     private bool HasFiles(string directory) => Files.DirectoryExists(directory) && Files.ListFiles(directory).Count > 0;

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Maintenance;
 
@@ -20,8 +21,8 @@ public sealed class StorageOptions
     public TimeSpan UnloadIdleAfter { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// If its data takes more memory than this, the node refuses writes. From 70 % on it unloads idle ranges early. The
-    /// default is half of what the process may use, after 96 MiB for the node itself.
+    /// The memory for data. From 70 % on the node writes versions to disk; if that does not help, it refuses writes.
+    /// The default is half of what the process may use, after 96 MiB for the node itself.
     /// </summary>
     public long MemoryBudgetBytes { get; set; } = DefaultBudgetOf(nodes: 1);
 
@@ -45,6 +46,17 @@ public sealed class StorageOptions
 
     /// <summary>The memory for requests that are under way, beside <see cref="MemoryBudgetBytes"/>.</summary>
     internal long TransitBytes => MemoryBudgetBytes / 4;
+
+    /// <summary>Every block of every run is checked once in this time.</summary>
+    internal TimeSpan ScrubInterval { get; set; } = TimeSpan.FromDays(7);
+
+    /// <summary>Tests of whole programs choose it with a variable, which only a Debug build reads.</summary>
+    internal RunUse RunUse { get; set; } =
+#if DEBUG
+        Enum.Parse<RunUse>(Environment.GetEnvironmentVariable("GRAINDB_TESTS_RUNS") ?? nameof(RunUse.WhenNeeded));
+#else
+        RunUse.WhenNeeded;
+#endif
 
     internal StorageOptions Copy() => (StorageOptions)MemberwiseClone();
 

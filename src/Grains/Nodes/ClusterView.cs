@@ -141,6 +141,7 @@ internal sealed partial class ClusterView(
                     {
                         Version = reports[row.Name]?.Version,
                         MemoryFull = reports[row.Name]?.MemoryFull,
+                        Storage = reports[row.Name]?.Storage,
                         Settings = row.Settings,
                     };
                 }),

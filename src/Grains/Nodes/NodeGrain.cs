@@ -162,7 +162,14 @@ internal sealed class NodeGrain(
     }
 
     public Task<NodeReport> ReportAsync() =>
-        Task.FromResult(replicas.Report() with { Version = node.Version, MemoryFull = storage.Memory.FullReason });
+        Task.FromResult(
+            replicas.Report() with
+            {
+                Version = node.Version,
+                MemoryFull = storage.Memory.FullReason,
+                Storage = storage.Figures,
+            }
+        );
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 

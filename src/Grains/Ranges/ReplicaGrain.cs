@@ -102,7 +102,7 @@ internal sealed class ReplicaGrain(
     public async ValueTask<ReadResult> ReadAsync(RangeRead request)
     {
         var (reader, failure) = await FindReaderAsync();
-        return reader is null ? ReadResult.Failed(failure!) : reader.Read(request);
+        return reader is null ? ReadResult.Failed(failure!) : await reader.ReadAsync(request);
     }
 
     public async ValueTask<ScanResult> ScanAsync(RangeScan request)

@@ -105,18 +105,11 @@ internal sealed class EventualHost(
 
     private void Load(EventualSlot slot, long bytes)
     {
-        var loading = new MemoryAccount(Storage.Memory, MemoryPart.Eventual);
-        slot.LacksRoom = !loading.TryReserve(bytes);
+        // The replica counts its states while it reads them, and flushes them if it can.
+        slot.LacksRoom = !Storage.Memory.AskForRoom(Storage.Runs.MayBegin ? 0 : bytes);
         if (slot.LacksRoom)
             throw new IOException(Storage.Memory.DescribeNoRoom(bytes)); // so its life takes it for passing
-        try
-        {
-            slot.Replica = Storage.OpenEventualReplica(slot.Range, OnThreadPool);
-        }
-        finally
-        {
-            loading.Close();
-        }
+        slot.Replica = Storage.OpenEventualReplica(slot.Range, OnThreadPool);
     }
 
     protected override Task EndServiceAsync(EventualSlot slot) =>

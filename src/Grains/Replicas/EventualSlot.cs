@@ -1,5 +1,6 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
@@ -53,6 +54,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
             Lsn = figures.LastLsn,
             Applied = figures.LastLsn,
             Detail = (figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusReason)
+                ?? (replica.HasDamagedRun ? LayerStack.DamagedDetail : null)
                 ?? (
                     standing.IsJoined
                         ? standing.NeedsRepair

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Nodes;
@@ -100,6 +101,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             Epoch = epoch ?? replica.Promise.PromisedEpoch,
             Lsn = figures.LastLsn,
             Detail = (figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusDetail)
+                ?? (replica.HasDamagedRun ? LayerStack.DamagedDetail : null)
                 ?? (isPaused ? "its node has no memory to apply records" : null),
             Keys = figures.Keys,
             Bytes = figures.PayloadBytes + figures.Idempotency.Bytes,

@@ -109,6 +109,10 @@ public sealed record NodeReport([property: Id(0)] string Incarnation, [property:
     /// <summary>See <see cref="NodeView.MemoryFull"/>.</summary>
     [Id(20)]
     public string? MemoryFull { get; init; }
+
+    /// <summary>See <see cref="NodeView.Storage"/>.</summary>
+    [Id(21)]
+    public StorageFigures? Storage { get; init; }
 }
 
 /// <summary>How large a replica is.</summary>

@@ -32,6 +32,9 @@ public sealed record NodeView(
     /// <summary>Why it refuses writes for lack of memory; null when it does not, or does not answer.</summary>
     public string? MemoryFull { get; init; }
 
+    /// <summary>Its memory and disk; null if it does not answer, or runs a release before 0.3.0.</summary>
+    public StorageFigures? Storage { get; init; }
+
     /// <summary>Its settings that must be the same on every node; null when it is too old to tell them.</summary>
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 }

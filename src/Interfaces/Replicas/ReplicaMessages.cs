@@ -247,6 +247,12 @@ public sealed record AppendAnswer
     /// <summary>The memory of the replica's node; exhausted also while the replica has no room to load.</summary>
     [Id(20)]
     public MemoryLevel Memory { get; init; }
+
+    /// <summary>
+    /// Null unless the replica has a damaged run. It then wants a snapshot at or after this record, beside its appends.
+    /// </summary>
+    [Id(21)]
+    public Lsn? RepairFrom { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>
@@ -345,6 +351,10 @@ public sealed record SnapshotChunk
     /// </summary>
     [Id(11)]
     public ulong Fingerprint { get; init; }
+
+    /// <summary>Whether the snapshot replaces only damaged runs, and the replica keeps its log.</summary>
+    [Id(12)]
+    public bool IsRepair { get; init; }
 }
 
 /// <summary>Answer to <see cref="SnapshotChunk"/>.</summary>

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Silo.Exit;
 
@@ -14,9 +15,12 @@ public static class WalTool
 
     /// <summary>Returns <see cref="ExitCode.Failed"/> if the log is damaged.</summary>
     public static int Verify(string directory, TextWriter output) =>
-        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output) == 0
+        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output, FindDamagedRuns) == 0
             ? ExitCode.Success
             : ExitCode.Failed;
+
+    private static IEnumerable<WalCorruptionException> FindDamagedRuns(string replica) =>
+        RunVerifier.Check(new NativeFileSystem(), replica, _ => true).Select(found => found.Damage);
 
     private static string Existing(string directory) =>
         Directory.Exists(directory)

@@ -59,6 +59,12 @@ internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
             inner.Delete(path);
     }
 
+    public void Link(string from, string to)
+    {
+        using (Change(to))
+            inner.Link(from, to);
+    }
+
     public void Rename(string from, string to)
     {
         using (Change(from))

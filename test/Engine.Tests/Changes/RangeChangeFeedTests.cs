@@ -251,7 +251,7 @@ public sealed class RangeChangeFeedTests
 
         foreach (var isRemembered in (bool[])[false, true])
         {
-            Assert.Equal(isRemembered, rig.Replica.Store.RecentAfter < first);
+            Assert.Equal(isRemembered, rig.Replica.Store.Table.RecentAfter < first);
             var answer = rig
                 .Leader.ChangesAsync(Request(first.Previous, wait: 0) with { MaxChanges = 2 }, CancellationToken.None)
                 .AsTask()
@@ -272,13 +272,13 @@ public sealed class RangeChangeFeedTests
     {
         var rig = RangeRig.New();
         rig.Write(RangeRig.Put("a", "1"));
-        Assert.Null(rig.Replica.Store.RecentAfter);
+        Assert.Null(rig.Replica.Store.Table.RecentAfter);
         Read(rig, Timestamp.Zero);
-        Assert.NotNull(rig.Replica.Store.RecentAfter);
+        Assert.NotNull(rig.Replica.Store.Table.RecentAfter);
 
         rig.Time.Advance(TimeSpan.FromMinutes(2));
         Tick(rig);
-        Assert.Null(rig.Replica.Store.RecentAfter);
+        Assert.Null(rig.Replica.Store.Table.RecentAfter);
     }
 
     private static void Tick(RangeRig rig)

@@ -16,7 +16,7 @@ public sealed class HistoryPageTests
         StoredValue.Write(write, stored);
         List<Timestamp> written = [.. Enumerable.Range(0, 6).Select(_ => rig.Clock.Now())];
         foreach (var version in written)
-            rig.Replica.Store.Apply(write.Key.Span, version, tombstone: false, Timestamp.Zero, stored);
+            rig.Replica.Store.Table.Apply(write.Key.Span, version, tombstone: false, Timestamp.Zero, stored);
         var request = new RangeHistory(write.Key, Generation: 1);
 
         var first = await rig.Leader.HistoryAsync(request);

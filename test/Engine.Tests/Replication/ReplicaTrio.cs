@@ -121,6 +121,7 @@ internal sealed class ReplicaTrio
                     IsUnfilled = _isUnfilled,
                     Memory = new MemoryGuard(node, long.MaxValue),
                     CheckpointBlockBytes = _checkpointBlockBytes,
+                    Runs = new(MemoryGuard.Unlimited, _work.Enqueue),
                 },
                 Disks[node],
                 new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset)

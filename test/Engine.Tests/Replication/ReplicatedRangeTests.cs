@@ -159,7 +159,7 @@ public sealed class ReplicatedRangeTests
 
         Assert.Null(written.Failure);
         Assert.Equal("v", Read(trio, second, "k"));
-        Assert.True(trio.Replicas["node2"].Replica.Store.TryGetNewest("k"u8, out MvccVersion newest));
+        Assert.True(trio.Replicas["node2"].Replica.Store.Table.TryGetNewest("k"u8, out MvccVersion newest));
         Assert.Equal(written.Version, newest.Timestamp);
     }
 

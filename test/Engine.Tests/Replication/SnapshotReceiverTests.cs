@@ -55,7 +55,7 @@ public sealed class SnapshotReceiverTests : IDisposable
 
         Assert.Equal(_chunks[0].Lsn, _replica.AppliedLsn);
         Assert.Equal(_chunks[0].Lsn, _applier.CommitLsn);
-        Assert.True(_replica.Store.TryGet("k599"u8, Timestamp.Max, out _));
+        Assert.True(_replica.Store.Table.TryGet("k599"u8, Timestamp.Max, out _));
         Assert.Equal(_chunks.Count, Receive(_chunks[0]));
     }
 

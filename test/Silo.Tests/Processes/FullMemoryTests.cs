@@ -7,8 +7,8 @@ using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;
 
-/// <summary>The program under more writes than its memory holds.</summary>
-public sealed class FullMemoryTests : IAsyncDisposable
+/// <summary>The program under more writes than its memory holds, while it cannot write runs.</summary>
+public sealed class FullMemoryTests : MemoryTestBase
 {
     private const int Writers = 32;
 
@@ -17,23 +17,16 @@ public sealed class FullMemoryTests : IAsyncDisposable
 
     private const string MemoryFull = "memory_full";
 
-    private static readonly Dictionary<string, string> SmallHeap = new() { ["DOTNET_GCHeapHardLimit"] = "0x10000000" };
-    private static readonly Dictionary<string, string> SmallBudget = new() { ["GrainDb__MemoryMegabytes"] = "4" };
-
-    private readonly TemporaryDirectory _directory = new();
-    private readonly HttpClient _http = new() { Timeout = Hanging.Limit };
-    private readonly int[] _ports = [.. Enumerable.Range(0, 9).Select(_ => TestPorts.Take())];
-    private readonly List<GrainDbProcess> _processes = [];
-    private bool _isHeapShared;
-
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    public async ValueTask DisposeAsync()
+    private static readonly Dictionary<string, string> SmallHeap = new()
     {
-        await KillAsync();
-        _http.Dispose();
-        _directory.Dispose();
-    }
+        ["DOTNET_GCHeapHardLimit"] = "0x10000000",
+        ["GRAINDB_TESTS_RUNS"] = "Never",
+    };
+    private static readonly Dictionary<string, string> SmallBudget = new()
+    {
+        ["GrainDb__MemoryMegabytes"] = "4",
+        ["GRAINDB_TESTS_RUNS"] = "Never",
+    };
 
     [LongTheory]
     [InlineData("one node", "default", false, 100_000)]
@@ -54,7 +47,7 @@ public sealed class FullMemoryTests : IAsyncDisposable
     {
         await StartAsync(cluster, SmallHeap);
         var written = await FillAsync(keyspace, isOneKey, valueBytes);
-        var fewestMebibytes = _isHeapShared ? 12 : 20; // each of these has a budget of 16
+        var fewestMebibytes = IsHeapShared ? 12 : 20; // each of these has a budget of 16
         Assert.InRange((long)written.Count * valueBytes, fewestMebibytes << 20, 110 << 20);
         await ReadBackAsync(written);
         await AssertNeverOutOfMemoryAsync();
@@ -77,13 +70,13 @@ public sealed class FullMemoryTests : IAsyncDisposable
                 .Range(0, Writers)
                 .Select(async writer =>
                 {
-                    using var begun = await _http.PostAsync(UrlOf(0, "/v1/txn"), null, Token);
+                    using var begun = await Http.PostAsync(UrlOf(0, "/v1/txn"), null, Token);
                     var id = (await begun.Content.ReadFromJsonAsync<JsonElement>(Token)).GetProperty("id").GetString();
                     var puts = new List<Written>();
                     for (var number = writer * 15; number < (writer + 1) * 15; number++)
                     {
                         using var content = new ByteArrayContent(ValueOf(number, 1_000_000));
-                        using var put = await _http.PutAsync(
+                        using var put = await Http.PutAsync(
                             UrlOf(0, $"/v1/txn/{id}/kv/default/k{number}"),
                             content,
                             Token
@@ -94,7 +87,7 @@ public sealed class FullMemoryTests : IAsyncDisposable
                             Interlocked.Increment(ref refused);
                     }
 
-                    using var commit = await _http.PostAsync(UrlOf(0, $"/v1/txn/{id}/commit"), null, Token);
+                    using var commit = await Http.PostAsync(UrlOf(0, $"/v1/txn/{id}/commit"), null, Token);
                     if (commit.IsSuccessStatusCode)
                         puts.ForEach(written.Enqueue);
                     else
@@ -136,7 +129,7 @@ public sealed class FullMemoryTests : IAsyncDisposable
         using var nodes = JsonDocument.Parse(await GetAsync("/v1/nodes"));
         Assert.Contains(Sentence, nodes.RootElement.GetProperty("warnings")[0].GetString(), StringComparison.Ordinal);
         Assert.Matches(@"graindb_memory_budget_bytes\{.*\} 4194304", await GetAsync("/metrics"));
-        using var order = await _http.PostAsJsonAsync(
+        using var order = await Http.PostAsJsonAsync(
             UrlOf(0, "/v1/orders"),
             new
             {
@@ -166,13 +159,6 @@ public sealed class FullMemoryTests : IAsyncDisposable
         Assert.All([strong, eventual], written => Assert.InRange(written.Count, 60, 120));
     }
 
-    private static byte[] ValueOf(int number, int bytes)
-    {
-        var value = new byte[bytes];
-        new Random(number).NextBytes(value);
-        return value;
-    }
-
     /// <summary>The code of an answer, which must say that nothing was applied.</summary>
     private async Task<string?> RefusalOfAsync(HttpResponseMessage answer)
     {
@@ -186,55 +172,9 @@ public sealed class FullMemoryTests : IAsyncDisposable
 
         // The sums must stop the writes, long before the size of the heap does. Three nodes in one process have no such
         // margin: they take 90 MB when empty and 165 MB when full, and the copies of writes under way come on top.
-        if (!_isHeapShared)
+        if (!IsHeapShared)
             Assert.DoesNotContain("near its limit", problem.ToString(), StringComparison.Ordinal);
         return problem.GetProperty("code").GetString();
-    }
-
-    private Uri UrlOf(int number, string path) => new($"http://127.0.0.1:{_ports[number % _processes.Count]}{path}");
-
-    private Task<string> GetAsync(string path, HttpStatusCode status = HttpStatusCode.OK, int process = 0) =>
-        _processes[process].AnswersAsync(UrlOf(process, path).ToString(), status, Token);
-
-    private async Task StartAsync(string cluster, Dictionary<string, string> environment)
-    {
-        _isHeapShared = cluster == "three nodes in one process";
-        for (var i = 0; i < (cluster == "three processes" ? 3 : 1); i++)
-        {
-            string[] arguments = cluster switch
-            {
-                "one node" => ["--nodes", "1"],
-                "three nodes in one process" => ["--nodes", "3"],
-                _ =>
-                [
-                    $"--node=node{i + 1}",
-                    $"--silo-port={_ports[i + 3]}",
-                    $"--gateway-port={_ports[i + 6]}",
-                    "--membership=file:m",
-                    "--bootstrap=node1,node2,node3",
-                ],
-            };
-            _processes.Add(
-                GrainDbProcess.Start(
-                    _directory.Path,
-                    environment,
-                    [.. arguments, "--http", $"http://127.0.0.1:{_ports[i]}"]
-                )
-            );
-        }
-
-        for (var i = 0; i < _processes.Count; i++)
-        {
-            await GetAsync("/health/ready?exclude=memory", process: i);
-            await GetAsync("/v1/keyspaces/cache", process: i);
-        }
-    }
-
-    private async Task KillAsync()
-    {
-        foreach (var process in _processes)
-            await process.DisposeAsync();
-        _processes.Clear();
     }
 
     /// <summary>Writes through all processes until many writes have been refused for lack of memory.</summary>
@@ -257,7 +197,7 @@ public sealed class FullMemoryTests : IAsyncDisposable
                     var number = Interlocked.Increment(ref next);
                     var path = $"/v1/kv/{keyspace}/k{(isOneKey ? 0 : number)}";
                     using var content = new ByteArrayContent(ValueOf(number, valueBytes));
-                    using var answer = await _http.PutAsync(UrlOf(number, path), content, token);
+                    using var answer = await Http.PutAsync(UrlOf(number, path), content, token);
                     if (answer.IsSuccessStatusCode)
                         written.Enqueue(
                             new(
@@ -273,34 +213,4 @@ public sealed class FullMemoryTests : IAsyncDisposable
         );
         return [.. written];
     }
-
-    /// <summary>A read may be refused while its range is loaded or elects a leader.</summary>
-    private async Task ReadBackAsync(List<Written> written)
-    {
-        var watch = Stopwatch.StartNew();
-        for (var done = 0; done < written.Count; )
-        {
-            var (path, number, bytes) = written[done];
-            using var answer = await _http.GetAsync(UrlOf(number, path), Token);
-            var body = await answer.Content.ReadAsByteArrayAsync(Token);
-            if (answer.StatusCode == HttpStatusCode.ServiceUnavailable && watch.Elapsed < Hanging.Limit)
-                continue;
-            if (answer.StatusCode != HttpStatusCode.OK)
-                Assert.Fail($"{path}: {await answer.Content.ReadAsStringAsync(Token)}");
-            Assert.True(body.AsSpan().SequenceEqual(ValueOf(number, bytes)), path);
-            done++;
-        }
-    }
-
-    private async Task AssertNeverOutOfMemoryAsync()
-    {
-        for (var i = 0; i < _processes.Count; i++)
-        {
-            await GetAsync("/health/live", process: i);
-            foreach (var trace in (string[])["out of memory", "OutOfMemory", "allocations failed"])
-                Assert.DoesNotContain(trace, _processes[i].Output + _processes[i].Errors, StringComparison.Ordinal);
-        }
-    }
-
-    private sealed record Written(string Path, int Number, int Bytes);
 }

@@ -5,6 +5,7 @@ using GrainDb.Engine.State;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Changes;
 
@@ -52,7 +53,7 @@ internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, R
     private IEnumerable<(Event, Content)> EventsOf(string key)
     {
         var versions = new List<MvccVersion>();
-        replicas(cluster.RangeOf(key)).Store.History(Encoding.UTF8.GetBytes(key), int.MaxValue, versions);
+        SimulatedRuns.History(replicas(cluster.RangeOf(key)), Encoding.UTF8.GetBytes(key), versions);
         var (live, expiresAt) = (Timestamp.Zero, Timestamp.Zero);
         foreach (var version in versions.OrderBy(version => version.Timestamp))
         {

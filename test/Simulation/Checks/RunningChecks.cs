@@ -7,6 +7,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Checks;
 
@@ -98,7 +99,7 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
             { } orphan
         )
             cluster.World.Fail($"{node.Name} holds intents of transaction {orphan.Id}, and knows what became of it");
-        if (replica.IsLoaded && ++_changes % StateEvery == 0)
+        if (replica.IsLoaded && node.HasSoundRuns && node.IsUp && ++_changes % StateEvery == 0)
             CompareState(node, replica);
     }
 
@@ -129,7 +130,7 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
             )
                 continue; // what left stays for a while, in some replicas longer than in others
             versions.Clear();
-            replica.Store.History(bytes, int.MaxValue, versions);
+            SimulatedRuns.History(replica, bytes, versions);
             if (versions.Count > 0)
                 text.Append(key).Append(':');
             foreach (var version in versions)

@@ -130,7 +130,7 @@ internal sealed class BoundedClient
             )
                 return new(ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here")));
             (servedAt, known) = (_cluster.World.Now, descriptor with { Readers = [.. _cluster.Readers!.Of(range)] });
-            return new(new FollowerReader(acceptor, known, range.Partitioning, node.Name, "local").Read(request));
+            return new FollowerReader(acceptor, known, range.Partitioning, node.Name, "local").ReadAsync(request);
         }
     }
 }

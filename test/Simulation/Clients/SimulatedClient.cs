@@ -347,7 +347,7 @@ internal sealed class SimulatedClient
                     _process,
                     node.Name,
                     $"{operation}",
-                    () => new ValueTask<ReadResult>(ReadAtFollower(range, node, request)),
+                    () => ReadAtFollowerAsync(range, node, request),
                     Patience,
                     mayRepeat: false
                 );
@@ -391,9 +391,15 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>Reads at a follower, whose node may know the ranges as they were before, or after.</summary>
-    public static ReadResult ReadAtFollower(SimulatedRange range, SimulatedNode node, RangeRead request) =>
+    public static async ValueTask<ReadResult> ReadAtFollowerAsync(
+        SimulatedRange range,
+        SimulatedNode node,
+        RangeRead request
+    ) =>
         node.NewestOf(range) is { } replica && node.Map.Find(range.Descriptor.Id)?.Descriptor is { } descriptor
-            ? new FollowerReader(replica, descriptor, KeyspacePartitioning.Range, node.Name, "local").Read(request)
+            ? await new FollowerReader(replica, descriptor, KeyspacePartitioning.Range, node.Name, "local").ReadAsync(
+                request
+            )
             : ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here"));
 
     /// <summary>

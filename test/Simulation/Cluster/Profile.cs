@@ -116,6 +116,9 @@ internal sealed record Profile
 
     public GroupCommitOptions GroupCommit { get; init; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
 
+    /// <summary>Whether nodes move their versions to runs.</summary>
+    public bool HasRuns { get; init; }
+
     public RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
 
     /// <summary>Decisions that a node may have to send at a time.</summary>

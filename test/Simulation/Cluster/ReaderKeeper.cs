@@ -49,7 +49,10 @@ internal sealed class ReaderKeeper
         && Of(range)
             .All(reader =>
                 _cluster.Node(reader.Node).Find(reader.Id)
-                    is { IsRecovering: false, Replica: { IsLoaded: true, UnfinishedSplit: null } replica }
+                    is {
+                        IsRecovering: false,
+                        Replica: { IsLoaded: true, UnfinishedSplit: null, HasDamagedRun: false } replica
+                    }
                 && replica.AppliedLsn == leader.Replica.AppliedLsn
             );
 

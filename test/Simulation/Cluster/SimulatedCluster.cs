@@ -171,7 +171,8 @@ internal sealed class SimulatedCluster
     /// copies gone nothing could be promised.
     /// </summary>
     public bool IsEveryVoterSound =>
-        Ranges.All(range => IsBeingFilled(range) || range.Director.IsEveryVoterSound)
+        Nodes.All(node => node.HasSoundRuns)
+        && Ranges.All(range => IsBeingFilled(range) || range.Director.IsEveryVoterSound)
         && Catalog.Notes.All(note => note.Voters.Voters.All(voter => IsFilledOrWillBe(note, voter)));
 
     /// <summary>Whether nobody has led a range that was split off.</summary>

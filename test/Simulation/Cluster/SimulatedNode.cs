@@ -39,6 +39,7 @@ internal sealed class SimulatedNode
         _cluster = cluster;
         Name = $"node{number}";
         Memory = new SimulatedMemory(Name);
+        Runs = cluster.Profile.HasRuns ? new(cluster.World, Name) : null;
         _random = cluster.World.NewRandom(Name);
         Clocks = new ClockFaults
         {
@@ -59,6 +60,11 @@ internal sealed class SimulatedNode
     public FaultyFileSystem Disk { get; private set; }
 
     public SimulatedMemory Memory { get; }
+
+    /// <summary>Null if it keeps everything in memory.</summary>
+    public SimulatedRuns? Runs { get; }
+
+    public bool HasSoundRuns => Runs is null or { NeedsScrub: false, Storage.DamagedReplicas: 0 };
 
     /// <summary>The running process, or the last one.</summary>
     public SimulatedProcess? Process { get; private set; }
@@ -153,6 +159,7 @@ internal sealed class SimulatedNode
         Clock = new NodeClock(process, Clocks, _random);
         Timestamps = new HybridLogicalClock(Clock, Profile.MaxClockOffset);
         _cluster.Network.Attach(process);
+        Runs?.Start(process, Memory.Guard, Disk);
         process.Run(() => _replicas.ForEach(replica => replica.Start()));
         if (_cluster.Profile.HasTransactions)
             process.Run(() => Transactions = new NodeTransactions(_cluster, this, process, Clock, Timestamps));
@@ -275,7 +282,7 @@ internal sealed class SimulatedNode
     private void Tick(RangeLeader leader)
     {
         leader.Tick();
-        if (leader is not { IsStopped: false, ShouldGiveUp: true })
+        if (leader.IsStopped || !(leader.ShouldGiveUp || leader.Replica.HasDamagedRun))
             return;
         Trace($"gives range {leader.Range} up");
         Process!.Start(() => leader.DisposeAsync().AsTask());
@@ -364,7 +371,10 @@ internal sealed class SimulatedNode
         {
             work();
         }
-        catch (Exception exception) when (exception is ObjectDisposedException or IOException or WalBrokenException)
+        catch (Exception exception)
+            when (exception is ObjectDisposedException or IOException or WalBrokenException
+                || exception is WalCorruptionException damage && damage.File.EndsWith(".run", StringComparison.Ordinal)
+            )
         {
             // The next call finds out.
         }

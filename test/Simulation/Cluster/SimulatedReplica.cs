@@ -50,6 +50,7 @@ internal sealed class SimulatedReplica(
             Capacity = cluster.Profile.Capacity,
             IsUnfilled = isUnfilled,
             Memory = node.Memory.Guard,
+            Runs = node.Runs?.Storage,
             CheckpointBlockBytes = cluster.Profile.CheckpointBlockBytes,
         };
 

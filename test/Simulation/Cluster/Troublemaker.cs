@@ -313,6 +313,7 @@ internal sealed class Troublemaker
         if (length == 0)
             return;
         _cluster.Trace(node, $"a bit of {path} flips");
+        node.Runs?.NoteFlip();
         node.Disk.FlipBit(path, _random.Next(length), _random.Next(8));
     }
 }

@@ -4,6 +4,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Eventual;
@@ -49,6 +50,7 @@ internal static class Commands
           --histories        in every run a client reads histories; --no-histories: in none. Likewise with --variant
           --regions          three regions with readers, delays and cuts between them; no scenario, joins or drains
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
+          --on-disk          in every run nodes flush to tiny sorted runs; --in-memory: in none. Variants: RunFaults
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -105,6 +107,8 @@ internal static class Commands
                 "--no-histories" => Take(options with { Histories = false }),
                 "--regions" => Take(options with { Regions = true }),
                 "--tiny-memory" => Take(options with { TinyMemory = true }),
+                "--on-disk" => Take(options with { OnDisk = true }),
+                "--in-memory" => Take(options with { OnDisk = false }),
                 "--trace" => isTracing = true,
                 "--keep-going" => keepsGoing = true,
                 _ => false,
@@ -122,6 +126,7 @@ internal static class Commands
                 typeof(TransactionFaults),
                 typeof(CoordinatorFaults),
                 typeof(SplittingFaults),
+                typeof(RunFaults),
                 typeof(WriteIdFaults),
                 typeof(IdempotencyFaults),
             ];

@@ -171,6 +171,15 @@ public sealed class FaultyFileSystem : IWalFileSystem
         }
     }
 
+    public void Link(string from, string to)
+    {
+        lock (_gate)
+        {
+            Begin(DiskOperationKind.Create, to);
+            Parent(to).Set(Path.GetFileName(to), File(from));
+        }
+    }
+
     public void Rename(string from, string to)
     {
         lock (_gate)

@@ -26,6 +26,7 @@ internal sealed class EventualNode
     private readonly List<Guid> _lost = [];
     private readonly Dictionary<Guid, EventualReplica> _replicas = [];
     private readonly Dictionary<Guid, PartitionRepair> _repairs = [];
+    private readonly SimulatedRuns? _runs;
     private Guid _hintLog;
 
     public EventualNode(EventualCluster cluster, string name)
@@ -34,6 +35,7 @@ internal sealed class EventualNode
         _random = cluster.World.NewRandom(name);
         Name = name;
         Memory = new SimulatedMemory(name);
+        _runs = cluster.Profile.HasRuns ? new(cluster.World, name) : null;
         Clocks = new ClockFaults
         {
             Rate = 1 + (0.01 * ((2 * _random.NextDouble()) - 1)),
@@ -115,6 +117,7 @@ internal sealed class EventualNode
         Timestamps = new HybridLogicalClock(Clock, HybridLogicalClock.DefaultMaxOffset);
         Transport = new EventualTransport(_cluster, process, Schedule);
         _cluster.Network.Attach(process);
+        _runs?.Start(process, Memory.Guard, Disk);
         process.Run(() =>
         {
             var options = new HintStoreOptions($"/hints-{_hintLog:N}", _hintLog, SmallLog, _cluster.Profile.GroupCommit)
@@ -358,6 +361,7 @@ internal sealed class EventualNode
             )
             {
                 Idempotency = _cluster.Profile.Idempotency,
+                Runs = _runs?.Storage,
                 Memory = Memory.Guard,
             };
             var replica = _replicas[id] = EventualReplica.Open(options, Disk, Timestamps, Schedule);

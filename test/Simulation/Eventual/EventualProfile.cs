@@ -84,6 +84,9 @@ internal sealed record EventualProfile
 
     public GroupCommitOptions GroupCommit { get; init; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
 
+    /// <summary>Whether nodes move their versions to runs.</summary>
+    public bool HasRuns { get; init; }
+
     /// <summary>The room of a node for hints, and how long it keeps one; null for more than a run needs.</summary>
     public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
 

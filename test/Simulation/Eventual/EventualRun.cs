@@ -48,7 +48,11 @@ internal static class EventualRun
         var profile = EventualProfile
             .Draw(world.NewRandom("profile"), scenario, policy)
             .WithAnyBounds(world.NewRandom("bounds"), isTiny);
-        profile = profile with { Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds };
+        profile = profile with
+        {
+            Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds,
+            HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
+        };
         var cluster = new EventualCluster(world, profile);
         var history = new EventualHistory(world, profile);
         List<EventualClient> clients =

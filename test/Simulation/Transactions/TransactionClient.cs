@@ -278,7 +278,7 @@ internal sealed partial class TransactionClient
                 _process,
                 node.Name,
                 $"read {key} at {at}",
-                () => new ValueTask<ReadResult>(SimulatedClient.ReadAtFollower(range, node, request)),
+                () => SimulatedClient.ReadAtFollowerAsync(range, node, request),
                 TimeSpan.FromMilliseconds(500),
                 mayRepeat: false
             );

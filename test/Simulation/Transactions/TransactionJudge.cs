@@ -8,6 +8,7 @@ using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Transactions;
 
@@ -267,7 +268,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
             return known;
         var bytes = Encoding.UTF8.GetBytes(key);
         var versions = new List<MvccVersion>();
-        replicas(cluster.RangeOf(key)).Store.History(bytes, int.MaxValue, versions);
+        SimulatedRuns.History(replicas(cluster.RangeOf(key)), bytes, versions);
         return _held[key] = [
             .. versions
                 .OrderBy(version => version.Timestamp)

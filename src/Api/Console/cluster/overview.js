@@ -13,6 +13,7 @@ import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
 import { isCutOff } from './reach.js';
 import { watchNodes, watchOperations, watchRanges, watchRegionsOf } from './sources.js';
+import { storageCard } from './storage.js';
 import { CUT_OFF, verdictOf } from './verdict.js';
 
 const MAX_SHOWN_ROWS = 3;
@@ -56,6 +57,7 @@ export function overviewPage({ list }) {
         regions && lagCard(regions),
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
         !isAlone && operationsCard(MAX_SHOWN_ROWS),
+        !isAlone && storageCard(),
     ];
 }
 

@@ -212,7 +212,7 @@ public sealed class ReadCoordination
         {
             var request = new StateRequest(replica.Id, read._configuration.Version, key);
             var answer =
-                replica.Id == read._replica.Id ? read._replica.Read(request)
+                replica.Id == read._replica.Id ? await read._replica.ReadAsync(request)
                 : read._transport.IsReachable(replica.Node)
                     ? await read._transport.ReadAsync(read._replica.Partition, replica, request)
                 : null;

@@ -163,13 +163,13 @@ public sealed class WriteCoordination
             idempotency is not null
             && _replica.MayLackRequest(idempotency.Key)
             && (idempotency.OtherKey is not { } other || _replica.MayLackRequest(other));
-        if (!mayBeDone && !_replica.LacksWhatGoes(write))
+        if (!mayBeDone && !await _replica.LacksWhatGoesAsync(write))
             return null;
         var inquiry = new WriteInquiry(_replica, _transport, _time, _configuration);
         var failure = mayBeDone
             ? await inquiry.AskForRequestAsync(idempotency!, _counted, Left(started, patience) / 2)
             : null;
-        if (failure is null && _replica.LacksWhatGoes(write) && !IsKnown(idempotency))
+        if (failure is null && await _replica.LacksWhatGoesAsync(write) && !IsKnown(idempotency))
             failure = await inquiry.CatchUpAsync(write, Left(started, patience) / 2);
         Ended = inquiry.Ended;
         return failure;
@@ -324,7 +324,7 @@ public sealed class WriteCoordination
                 return EventualReply.Error;
 
             // Tombstones were collected since the state was read. Read it again, without the collected ones.
-            var now = _replica.Read(new StateRequest(_replica.Id, _configuration.Version, state.Key));
+            var now = await _replica.ReadAsync(new StateRequest(_replica.Id, _configuration.Version, state.Key));
             if (now.Outcome != EventualOutcome.Done || now.State.IsEmpty)
                 return EventualReply.Error;
             (state, epoch) = (state with { State = now.State }, now.Epoch);

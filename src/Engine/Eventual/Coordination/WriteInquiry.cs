@@ -82,12 +82,16 @@ internal sealed class WriteInquiry(
     {
         var fetched = await AskAllAsync(
             _others,
-            other => FetchAsync(other, write.Key),
-            _ => !replica.LacksWhatGoes(write),
+            async other =>
+                await FetchAsync(other, write.Key) with
+                {
+                    IsEnough = !await replica.LacksWhatGoesAsync(write),
+                },
+            each => each.IsEnough,
             timeout
         );
         return
-            !replica.LacksWhatGoes(write)
+            !await replica.LacksWhatGoesAsync(write)
             || (fetched.Count == _others.Count && fetched.TrueForAll(each => each.IsTaken))
             ? null
             : ToFailure(
@@ -167,5 +171,6 @@ internal sealed class WriteInquiry(
     /// <param name="IsTaken">Whether this replica has all of it.</param>
     /// <param name="IsOld">Whether the other replica knows a newer configuration.</param>
     /// <param name="Refusal">Why this replica did not merge the state; null if it did or there was none.</param>
-    private readonly record struct Fetched(bool IsTaken, bool IsOld, string? Refusal);
+    /// <param name="IsEnough">Whether this replica had all that the removal needs afterwards.</param>
+    private readonly record struct Fetched(bool IsTaken, bool IsOld, string? Refusal, bool IsEnough = false);
 }

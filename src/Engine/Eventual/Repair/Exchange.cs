@@ -148,14 +148,14 @@ internal sealed class Exchange
             await CountTreeAsync(theirs.Keys.Sum(entry => (long)entry.Key.Length + HashBytes));
             // A bare null would become the empty key.
             ReadOnlyMemory<byte>? end = last ? default(ReadOnlyMemory<byte>?) : theirs.Keys[^1].Key;
-            var ours = OwnKeys(leaf, after, end)
-                .Concat(
-                    (further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null))
-                );
-            await ReconcileAsync(
-                theirs.Keys,
-                ours.ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance)
+            var ours = await _replica.FetchAsync(() =>
+                OwnKeys(leaf, after, end)
+                    .Concat(
+                        (further ?? []).Take(theirs.Further).SelectMany(whole => OwnKeys(whole, after: null, end: null))
+                    )
+                    .ToDictionary(entry => entry.Key, entry => entry.Hash, KeyComparer.Instance)
             );
+            await ReconcileAsync(theirs.Keys, ours);
             if (last)
                 return theirs.Further;
             after = end;
@@ -165,7 +165,9 @@ internal sealed class Exchange
     /// <summary>The own keys of a leaf in the interval of the partner's page.</summary>
     private IEnumerable<LeafEntry> OwnKeys(int leaf, ReadOnlyMemory<byte>? after, ReadOnlyMemory<byte>? end)
     {
-        var own = _replica.GetLeaf(new(_replica.Id, _configuration, leaf, after, int.MaxValue)).Keys;
+        var own = Answered(_replica.GetLeaf(new(_replica.Id, _configuration, leaf, after, int.MaxValue)), answer =>
+            answer.Outcome
+        ).Keys;
         return own.Where(entry => end is not { } bound || entry.Key.Span.SequenceCompareTo(bound.Span) <= 0);
     }
 
@@ -204,7 +206,11 @@ internal sealed class Exchange
             done += answer.Items.Length;
             KeyState[] there = [.. answer.Items.Where(item => !item.State.IsEmpty)];
             Taken(await _replica.MergeAsync(new(_replica.Id, _configuration, answer.Epoch, there)));
-            behind.AddRange(answer.Items.Where(item => IsBehind(item)).Select(item => item.Key));
+            behind.AddRange(
+                await _replica.FetchAsync(() =>
+                    answer.Items.Where(item => IsBehind(item)).Select(item => item.Key).ToList()
+                )
+            );
             await CountStatesAsync(there, fetched: there.Length, sent: 0);
         }
 
@@ -213,7 +219,9 @@ internal sealed class Exchange
 
     private bool IsBehind(KeyState theirs)
     {
-        var ours = _replica.Read(new(_replica.Id, _configuration, theirs.Key)).State;
+        var ours = Answered(_replica.Read(new(_replica.Id, _configuration, theirs.Key)), answer =>
+            answer.Outcome
+        ).State;
         return !ours.IsEmpty
             && (theirs.State.IsEmpty || !DottedSetCodec.Decode(theirs.State).Covers(DottedSetCodec.Decode(ours)));
     }
@@ -223,7 +231,9 @@ internal sealed class Exchange
         for (var done = 0; done < keys.Count; )
         {
             var own = Answered(
-                _replica.GetStates(new(_replica.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes)),
+                await _replica.FetchAsync(() =>
+                    _replica.GetStates(new(_replica.Id, _configuration, [.. keys[done..]], _options.MaxBatchBytes))
+                ),
                 answer => answer.Outcome
             );
             done += own.Items.Length;

@@ -11,6 +11,7 @@ namespace GrainDb.Engine.Eventual;
 /// u8 2 · conflicts, each: u64 LSN · varint length, conflict
 /// u8 3 · results of requests, each: u64 LSN · varint length, result      only of earlier versions
 /// u8 4 · results of requests, each: <see cref="KeptResult"/>
+/// u8 5 · counts and the leaves of the tree                               only with runs, in place of keys
 /// </code>
 /// </summary>
 internal static class EventualCheckpoint
@@ -19,6 +20,7 @@ internal static class EventualCheckpoint
     private const byte ConflictsBlock = 2;
     private const byte EarlierRequestsBlock = 3;
     private const byte RequestsBlock = 4;
+    private const byte TotalsBlock = 5;
 
     /// <summary>The position of a walk over the keys.</summary>
     public struct Cursor
@@ -34,7 +36,7 @@ internal static class EventualCheckpoint
         to.Byte(KeysBlock);
         for (; cursor.Leaf < MerkleTree.Leaves; cursor.Leaf++)
         {
-            foreach (var (key, stored) in store.Leaf(cursor.Leaf, cursor.After))
+            foreach (var (key, stored) in store.Table.Leaf(cursor.Leaf, cursor.After))
             {
                 to.Sized(key.Span);
                 to.UInt64(stored.Lsn.Value);
@@ -48,6 +50,12 @@ internal static class EventualCheckpoint
         }
 
         return false;
+    }
+
+    public static void WriteTotals(EventualStore store, PayloadWriter to)
+    {
+        to.Byte(TotalsBlock);
+        store.WriteTotals(to);
     }
 
     public static void WriteConflicts(ConflictLog conflicts, PayloadWriter to)
@@ -85,11 +93,15 @@ internal static class EventualCheckpoint
     {
         var reader = new PayloadReader(block, "block of an eventual replica's checkpoint");
         var kind = reader.Byte();
-        if (kind is not (KeysBlock or ConflictsBlock or EarlierRequestsBlock or RequestsBlock))
+        if (kind is not (KeysBlock or ConflictsBlock or EarlierRequestsBlock or RequestsBlock or TotalsBlock))
             throw reader.Bad($"kind {kind} is not known");
         while (!reader.IsAtEnd)
         {
-            if (kind == ConflictsBlock)
+            if (kind == TotalsBlock)
+            {
+                store.LoadTotals(reader);
+            }
+            else if (kind == ConflictsBlock)
             {
                 conflicts.Add(new Lsn(reader.UInt64()), reader.Sized().ToArray());
             }
@@ -107,7 +119,7 @@ internal static class EventualCheckpoint
             {
                 var key = reader.Sized().ToArray();
                 var lsn = new Lsn(reader.UInt64());
-                store.Set(key, reader.Sized().ToArray(), lsn);
+                store.Set(key, before: null, reader.Sized().ToArray(), lsn);
             }
         }
     }

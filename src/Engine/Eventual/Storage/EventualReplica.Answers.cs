@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -9,7 +10,10 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Eventual;
 
-/// <content>What others ask of a replica.</content>
+/// <content>
+/// What others ask of a replica. With runs, a read of states blocks. It takes the standing first, so its states are at
+/// least as new as its epoch.
+/// </content>
 public sealed partial class EventualReplica
 {
     /// <summary>Most keys that one step of a round forgets.</summary>
@@ -140,8 +144,15 @@ public sealed partial class EventualReplica
         )
             return false;
         StoredKey? stored;
-        lock (_gate)
+        try
+        {
             stored = _store.Find(write.Key);
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return true;
+        }
+
         return !(stored is null ? VersionVector.Empty : DottedSetCodec.Decode(stored.Encoded).Context).Covers(
             context.Seen
         );
@@ -151,15 +162,20 @@ public sealed partial class EventualReplica
     public StateAnswer Read(StateRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        lock (_gate)
+        var standing = Standing;
+        try
         {
-            var outcome = Check(_standing, request.Replica, request.Configuration);
+            var outcome = Check(standing, request.Replica, request.Configuration);
             return new(
                 outcome,
                 outcome == EventualOutcome.Done ? _store.Find(request.Key)?.Encoded : default,
-                _standing.Epoch,
-                _standing.NeedsRepair
+                standing.Epoch,
+                standing.NeedsRepair
             );
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return new(EventualOutcome.Unable, default, standing.Epoch, NeedsRepair: true);
         }
     }
 
@@ -229,9 +245,10 @@ public sealed partial class EventualReplica
         ArgumentNullException.ThrowIfNull(request);
         if ((uint)request.Leaf >= MerkleTree.Leaves)
             return new(EventualOutcome.Unable, [], IsLast: true);
-        lock (_gate)
+        var standing = Standing;
+        try
         {
-            var outcome = Check(_standing, request.Replica, request.Configuration);
+            var outcome = Check(standing, request.Replica, request.Configuration);
             if (outcome != EventualOutcome.Done)
                 return new(outcome, [], IsLast: true);
             var keys = new List<LeafEntry>();
@@ -260,15 +277,20 @@ public sealed partial class EventualReplica
 
             return new(outcome, [.. keys], IsLast: true) { Further = further };
         }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return new(EventualOutcome.Unable, [], IsLast: true);
+        }
     }
 
     /// <summary>States of keys.</summary>
     public StatesAnswer GetStates(StatesRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        lock (_gate)
+        var standing = Standing;
+        try
         {
-            var outcome = Check(_standing, request.Replica, request.Configuration);
+            var outcome = Check(standing, request.Replica, request.Configuration);
             if (outcome != EventualOutcome.Done)
                 return new(outcome, 0, []);
             var items = new List<KeyState>();
@@ -281,7 +303,11 @@ public sealed partial class EventualReplica
                 bytes += key.Length + items[^1].State.Length;
             }
 
-            return new(outcome, _standing.Epoch, [.. items]);
+            return new(outcome, standing.Epoch, [.. items]);
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return new(EventualOutcome.Unable, 0, []);
         }
     }
 
@@ -289,21 +315,26 @@ public sealed partial class EventualReplica
     public StatesPage Export(StatesExport request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        lock (_gate)
+        var standing = Standing;
+        try
         {
-            if (Check(_standing, request.Replica, request.Configuration) != EventualOutcome.Done || !_standing.IsJoined)
+            if (Check(standing, request.Replica, request.Configuration) != EventualOutcome.Done || !standing.IsJoined)
                 return StatesPage.Refused;
             var items = new List<KeyState>();
             var bytes = 0;
             foreach (var (key, stored) in _store.After(request.After))
             {
                 if (bytes >= VersionBlock.TargetBytes)
-                    return new([.. items], IsLast: false, !_standing.NeedsRepair);
+                    return new([.. items], IsLast: false, !standing.NeedsRepair);
                 items.Add(new(key, stored.Encoded));
                 bytes += key.Length + stored.Encoded.Length;
             }
 
-            return new([.. items], IsLast: true, !_standing.NeedsRepair);
+            return new([.. items], IsLast: true, !standing.NeedsRepair);
+        }
+        catch (Exception exception) when (IsUnreadable(exception))
+        {
+            return StatesPage.Refused;
         }
     }
 
@@ -546,7 +577,7 @@ public sealed partial class EventualReplica
         foreach (var made in request.Requests.Where(made => FindRequest(batch, made.Stamp.Key)?.Dot != made.Dot))
             batch.Remember(made);
         AdoptIn(batch, request.Configuration);
-        return Answer(EventualOutcome.Done, "") with
+        return Answer(EventualOutcome.Done, HasDamagedRun ? LayerStack.DamagedDetail : "") with
         {
             Configuration = batch.Standing.Configuration,
             NeedsRepair = batch.Standing.NeedsRepair,
@@ -631,15 +662,11 @@ public sealed partial class EventualReplica
 
     private RoundAnswer Forget(ReplicaBatch batch, RoundRequest request)
     {
-        List<ReadOnlyMemory<byte>> dead =
-        [
-            .. batch
-                .Store.Mortal.Where(pair =>
-                    pair.Value.Lsn <= _roundMark && pair.Value.DeadFrom <= request.NotAfter && !batch.Changes(pair.Key)
-                )
-                .Select(pair => pair.Key)
-                .Take(MaxForgotten + 1),
-        ];
+        var dead = batch.Store.FindDead(
+            request.NotAfter,
+            (key, stored) => stored.Lsn <= _roundMark && !batch.Changes(key),
+            MaxForgotten + 1
+        );
         var complete = dead.Count <= MaxForgotten;
         if (!complete)
             dead.RemoveAt(MaxForgotten);

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -35,7 +36,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private readonly WriteAheadLog _log;
     private readonly GroupCommit<ReplicaBatch> _commits;
     private readonly Lock _gate = new();
-    private readonly EventualStore _store = new();
+    private readonly EventualStore _store;
     private readonly ConflictLog _conflicts = new();
     private readonly RequestMemory _requests;
     private readonly MemoryAccount _account;
@@ -49,13 +50,16 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         EventualReplicaOptions options,
         HybridLogicalClock clock,
         Action<Action> schedule,
-        WriteAheadLog log
+        WriteAheadLog log,
+        IWalFileSystem files
     )
     {
         Options = options;
         _account = new MemoryAccount(options.Memory, MemoryPart.Eventual);
         _clock = clock;
         _log = log;
+        _store = new(_gate);
+        _runFiles = options.Runs is { } runs ? new(runs, files, log, _gate) : null;
         _requests = new(options.Incarnation, options.Idempotency);
         _commits = new(log, options.GroupCommit, schedule, BeginBatch, Show);
     }
@@ -112,15 +116,17 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         ArgumentNullException.ThrowIfNull(clock);
         ArgumentNullException.ThrowIfNull(schedule);
         var log = WriteAheadLog.Open(options.Wal, files, options.Directory, options.Partition, options.Incarnation);
+        EventualReplica? replica = null;
         try
         {
-            var replica = new EventualReplica(options, clock, schedule, log);
+            replica = new EventualReplica(options, clock, schedule, log, files);
+            options.Runs?.Add(replica);
             replica.Recover();
-            replica.CountMemory();
             return replica;
         }
         catch
         {
+            replica?.Dispose();
             log.Dispose();
             throw;
         }
@@ -134,7 +140,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 _store.Keys,
                 _store.Bytes,
                 _store.Conflicted,
-                _store.Mortal.Count,
+                _store.Mortal,
                 _conflicts.Total,
                 _log.LastLsn,
                 _standing,
@@ -144,6 +150,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             )
             {
                 Idempotency = _requests.Figures,
+                TableBytes = _store.AllocatedBytes,
             };
     }
 
@@ -157,11 +164,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     }
 
     /// <summary>Whether a round would forget a key: one that was deleted or expired before a timestamp.</summary>
-    public bool HasForgettable(Interfaces.Keys.Timestamp notAfter)
-    {
-        lock (_gate)
-            return _store.Mortal.Values.Any(stored => stored.DeadFrom <= notAfter);
-    }
+    public bool HasForgettable(Interfaces.Keys.Timestamp notAfter) =>
+        _store.FindDead(notAfter, (_, _) => true, limit: 1) is not [];
 
     /// <summary>Ends the results of requests whose time is over. Without it only a write with a key does.</summary>
     public void ExpireRequests()
@@ -181,11 +185,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     {
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
         {
-            lock (_gate)
-            {
-                if (!_store.IsLeafRight(leaf))
-                    return false;
-            }
+            if (!_store.IsLeafRight(leaf))
+                return false;
         }
 
         lock (_gate)
@@ -220,7 +221,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     public bool ShouldCheckpoint()
     {
         lock (_gate)
-            return _log.ShouldCheckpoint(_store.Bytes + _requests.Figures.Bytes)
+            return _store.Stack is { HasReplacedFiles: true }
+                || _log.ShouldCheckpoint(_store.Bytes + _requests.Figures.Bytes)
                 || _log.ShouldShrink(_store.Bytes, _applied.Next);
     }
 
@@ -239,39 +241,20 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             return null;
         try
         {
-            Lsn start;
-            byte[] meta;
-            long stateBytes;
-            lock (_gate)
-                (start, meta, stateBytes) = (_applied, _standing.Encode(), _store.Bytes);
-            using var writer = _log.BeginCheckpoint(start, meta, pace);
-            var block = new PayloadWriter();
-            var cursor = default(EventualCheckpoint.Cursor);
-            bool more;
-            do
+            _pace = pace;
+            var start = Lsn.Zero;
+            lock (_flushing)
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                block.Clear();
-                lock (_gate)
-                {
-                    ThrowIfTorn();
-                    more = EventualCheckpoint.WriteKeys(_store, ref cursor, block, CheckpointSliceBytes);
-                }
-
-                writer.WriteBlock(block.Written);
-            } while (more);
-            block.Clear();
-            lock (_gate)
-            {
-                ThrowIfTorn();
-                EventualCheckpoint.WriteConflicts(_conflicts, block);
+                if (_runFiles is null)
+                    Write();
+                else
+                    _runFiles.ChangeCheckpoints(Write);
             }
 
-            writer.WriteBlock(block.Written);
-            WriteRequests(writer, block, cancellationToken);
-            writer.Commit();
-            _log.Trim(stateBytes, start.Next, pace, cancellationToken);
+            _runFiles?.Sweep();
             return start;
+
+            void Write() => start = WriteCheckpoint(pace, cancellationToken);
         }
         finally
         {
@@ -298,17 +281,71 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         _ = _commits.Close();
         lock (_gate)
             _account.Close();
+        Options.Runs?.Remove(this);
+        _runFiles?.Dispose();
         _log.Dispose();
     }
 
     /// <summary>Tells the guard the present size. The caller holds the gate, or has exclusive access.</summary>
-    private void CountMemory() =>
-        _account.Set(
-            _store.Bytes
-                + (_store.Keys * EventualReplicaFigures.OverheadPerKey)
-                + _conflicts.Bytes
-                + _requests.Figures.Bytes
-        );
+    private void CountMemory()
+    {
+        _account.Set(_store.AllocatedBytes + _conflicts.Bytes + _requests.Figures.Bytes);
+        Options.Runs?.Cache.Trim();
+    }
+
+    private Lsn WriteCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        Lsn start;
+        byte[] meta;
+        long stateBytes;
+        var block = new PayloadWriter();
+        FlushFrozen();
+        lock (_gate)
+        {
+            ThrowIfTorn();
+            (start, meta, stateBytes) = (_applied, _standing.Encode(), _store.Bytes);
+            if (HasRuns)
+            {
+                _store.Freeze(_runFiles!);
+                EventualCheckpoint.WriteTotals(_store, block);
+            }
+        }
+
+        FlushFrozen();
+        RunCheckpoint.Write(_log, start, meta, _store.Stack, pace, writer =>
+        {
+            if (HasRuns)
+                writer.WriteBlock(block.Written);
+            else
+                WriteKeys(writer, block, cancellationToken);
+            block.Clear();
+            lock (_gate)
+            {
+                ThrowIfTorn();
+                EventualCheckpoint.WriteConflicts(_conflicts, block);
+            }
+
+            writer.WriteBlock(block.Written);
+            WriteRequests(writer, block, cancellationToken);
+        });
+        _log.Trim(stateBytes, start.Next, pace, cancellationToken);
+        return start;
+    }
+
+    private void WriteKeys(CheckpointWriter writer, PayloadWriter block, CancellationToken cancellationToken)
+    {
+        var cursor = default(EventualCheckpoint.Cursor);
+        for (var more = true; more; writer.WriteBlock(block.Written))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            block.Clear();
+            lock (_gate)
+            {
+                ThrowIfTorn();
+                more = EventualCheckpoint.WriteKeys(_store, ref cursor, block, CheckpointSliceBytes);
+            }
+        }
+    }
 
     /// <summary>Results that are added meanwhile are in the log.</summary>
     private void WriteRequests(CheckpointWriter writer, PayloadWriter block, CancellationToken cancellationToken)
@@ -341,6 +378,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     private ReplicaBatch BeginBatch()
     {
+        Options.Runs?.AwaitRoom();
         lock (_gate)
             return new(_store, _standing, _applied, _clock.Now);
     }
@@ -384,7 +422,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             if (checkpoint is not null)
             {
                 foreach (var block in checkpoint.ReadBlocks())
-                    EventualCheckpoint.Load(block, _store, _conflicts, _requests);
+                    Load(block);
                 (_standing, _applied, found) = (ReplicaStanding.Decode(checkpoint.Meta), checkpoint.Lsn, true);
             }
         }
@@ -394,12 +432,41 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             _log.NoteStateBytes(_store.Bytes);
             Replay(record);
             _applied = record.Lsn;
+            MakeRoom();
             found = true;
         }
 
         _clock.Restore(_log.LastTimestamp);
         if (!found)
             WriteBeginning();
+        MakeRoom();
+    }
+
+    private void Load(ReadOnlyMemory<byte> block)
+    {
+        lock (_gate)
+        {
+            if (RunManifest.IsBlock(block.Span) && _runFiles is not null)
+                _store.Stack = new(_runFiles, RunManifest.Decode(block));
+            else
+                EventualCheckpoint.Load(block, _store, _conflicts, _requests);
+        }
+
+        MakeRoom();
+    }
+
+    private void MakeRoom()
+    {
+        lock (_gate)
+            CountMemory();
+        Options.Runs?.AwaitRoom();
+    }
+
+    private void Replay(byte[] key, byte[]? state, Lsn lsn)
+    {
+        var before = _store.Find(key);
+        lock (_gate)
+            _store.Set(key, before, state, lsn);
     }
 
     private void Replay(in WalRecord record)
@@ -412,7 +479,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 break;
             case EventualRecordType.State:
                 var key = reader.Sized();
-                _store.Set(key.ToArray(), reader.Rest.ToArray(), record.Lsn);
+                Replay(key.ToArray(), reader.Rest.ToArray(), record.Lsn);
                 break;
             case EventualRecordType.Conflict:
                 _conflicts.Add(record.Lsn, record.Payload.ToArray());
@@ -425,7 +492,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 break;
             case EventualRecordType.Forget:
                 for (var left = reader.Count(leastBytesEach: 1); left > 0; left--)
-                    _store.Forget(reader.Sized());
+                    Replay(reader.Sized().ToArray(), state: null, record.Lsn);
                 break;
             default:
                 throw new InvalidDataException(
@@ -451,7 +518,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     }
 
     private static Failure Refused(Exception exception) =>
-        exception is DiskFullException or ObjectDisposedException or OutOfMemoryException
+        exception is IOException or WalCorruptionException or ObjectDisposedException or OutOfMemoryException
             ? Failure.NotApplied(ErrorCode.Unavailable, $"the replica cannot write: {exception.Message}")
             : Failure.Unknown(ErrorCode.OutcomeUnknown, $"the replica failed while it wrote: {exception.Message}");
 }

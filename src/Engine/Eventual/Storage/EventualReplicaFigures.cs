@@ -37,5 +37,8 @@ public sealed record EventualReplicaFigures(
     public IdempotencyFigures Idempotency { get; init; }
 
     /// <summary>Memory of the states and results, estimated.</summary>
-    public long AllocatedBytes => Bytes + (Keys * OverheadPerKey) + Idempotency.Bytes;
+    public long AllocatedBytes => (TableBytes ?? Bytes + (Keys * OverheadPerKey)) + Idempotency.Bytes;
+
+    /// <summary>Memory of the states, of which others may be in runs.</summary>
+    internal long? TableBytes { get; init; }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
@@ -33,4 +34,7 @@ public sealed record EventualReplicaOptions(
 
     /// <summary>The guard of its node's memory.</summary>
     public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
+
+    /// <summary>Null if the replica must keep all states in memory.</summary>
+    internal RunStorage? Runs { get; init; }
 }

@@ -1,27 +1,26 @@
 using System.IO.Hashing;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Eventual;
 
 /// <summary>
-/// The states of one replica's keys in memory, sorted by the leaves of the tree over them. What holds: the tree matches
-/// the states. Not thread-safe.
+/// The states of one replica's keys: a table, and under it a frozen one and runs once memory has been short. What
+/// holds: the tree and the counts match the states. The members here require the gate, and do not read the disk.
 /// </summary>
-internal sealed class EventualStore
+internal sealed partial class EventualStore(Lock gate)
 {
-    private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<
-        ReadOnlyMemory<byte>,
-        StoredKey
-    >?[MerkleTree.Leaves];
-    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey> _mortal = new(KeyComparer.Instance);
+    private StateTable? _frozen;
 
     /// <summary>The order of all keys: by leaf, then by their bytes.</summary>
     public static Comparer<ReadOnlyMemory<byte>> Order { get; } =
         Comparer<ReadOnlyMemory<byte>>.Create(
             (left, right) =>
-                LeafOf(left) - LeafOf(right) is not 0 and var byLeaf ? byLeaf : left.Span.SequenceCompareTo(right.Span)
+                StateTable.LeafOf(left) - StateTable.LeafOf(right) is not 0 and var byLeaf
+                    ? byLeaf
+                    : left.Span.SequenceCompareTo(right.Span)
         );
 
     /// <summary>Kept with every change.</summary>
@@ -37,60 +36,55 @@ internal sealed class EventualStore
     public long Conflicted { get; private set; }
 
     /// <summary>Keys that are deleted or will expire.</summary>
-    public IReadOnlyDictionary<ReadOnlyMemory<byte>, StoredKey> Mortal => _mortal;
+    public long Mortal { get; private set; }
 
-    public StoredKey? Find(ReadOnlyMemory<byte> key) =>
-        _leaves[LeafOf(key)] is { } leaf && leaf.TryGetValue(key, out var stored) ? stored : null;
+    /// <summary>Takes all changes. It has all states while <see cref="Stack"/> is null.</summary>
+    public StateTable Table { get; private set; } = new();
 
-    /// <summary>Replaces the state of a key.</summary>
-    public void Set(ReadOnlyMemory<byte> key, byte[] encoded, Lsn lsn)
+    public LayerStack? Stack { get; set; }
+
+    public long AllocatedBytes => Table.AllocatedBytes + (_frozen?.AllocatedBytes ?? 0);
+
+    /// <summary>Replaces the state of a key, or removes the key.</summary>
+    /// <param name="key">The key. The store keeps its memory.</param>
+    /// <param name="before">Its present state, which the caller has read outside the gate.</param>
+    /// <param name="encoded">The new state; null for none.</param>
+    /// <param name="lsn">The record that brings it.</param>
+    public void Set(ReadOnlyMemory<byte> key, StoredKey? before, byte[]? encoded, Lsn lsn)
     {
-        Forget(key);
-        var set = DottedSetCodec.Decode(encoded);
-        var dead = DeadFrom(set);
-        var stored = new StoredKey(encoded, HashOf(key, set), lsn, dead, set.Siblings.Count);
-        var index = LeafOf(key);
-        (_leaves[index] ??= new(KeyComparer.Instance)).Add(key, stored);
-        if (dead != Timestamp.Max)
-            _mortal.Add(key, stored);
-        Count(key, stored, 1);
-        Tree.Toggle(index, stored.Hash);
+        var stored =
+            encoded is not null && DottedSetCodec.Decode(encoded) is var set
+                ? new StoredKey(encoded, HashOf(key, set), lsn, DeadFrom(set), set.Siblings.Count)
+                : null;
+        Table.Set(key, stored ?? (Stack is null ? null : StoredKey.Forgotten));
+        if (before is not null)
+            Count(key, before, -1);
+        if (stored is not null)
+            Count(key, stored, 1);
     }
 
-    /// <summary>Removes a key. No effect when it is not there.</summary>
-    public void Forget(ReadOnlyMemory<byte> key)
+    /// <summary>Sets the table aside for <see cref="FlushFrozen"/>, unless another one still waits for that.</summary>
+    public void Freeze(RunDirectory directory)
     {
-        var index = LeafOf(key);
-        if (_leaves[index] is not { } leaf || !leaf.Remove(key, out var stored))
-            return;
-        if (leaf.Count == 0)
-            _leaves[index] = null;
-        _mortal.Remove(key);
-        Count(key, stored, -1);
-        Tree.Toggle(index, stored.Hash);
+        Stack ??= LayerStack.Begin(directory);
+        if (_frozen is null && Table.AllocatedBytes > 0)
+            (_frozen, Table) = (Table, new());
     }
 
-    /// <summary>The keys of a leaf after <paramref name="after"/>, in order.</summary>
-    public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> Leaf(int index, ReadOnlyMemory<byte>? after) =>
-        _leaves[index] is not { } leaf ? []
-        : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0)
-        : leaf;
-
-    /// <summary>The keys after a key, in <see cref="Order"/>; all keys if it is empty.</summary>
-    public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> After(ReadOnlyMemory<byte> key)
+    /// <summary>Writes the counts and the tree, which only a walk over all runs could give otherwise.</summary>
+    public void WriteTotals(PayloadWriter to)
     {
-        var first = key.IsEmpty ? 0 : LeafOf(key);
-        return Leaf(first, key)
-            .Concat(_leaves.Skip(first + 1).Where(leaf => leaf is not null).SelectMany(leaf => leaf!));
+        foreach (var count in (long[])[Keys, Bytes, Conflicted, Mortal])
+            to.Int64(count);
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+            to.Varint(Tree.HashOf(MerkleTree.Levels - 1, leaf));
     }
 
-    /// <summary>Whether a leaf of the tree matches its states.</summary>
-    public bool IsLeafRight(int index)
+    public void LoadTotals(PayloadReader from)
     {
-        var hash = 0UL;
-        foreach (var (key, stored) in Leaf(index, after: null))
-            hash ^= HashOf(key, DottedSetCodec.Decode(stored.Encoded));
-        return hash == Tree.HashOf(MerkleTree.Levels - 1, index);
+        (Keys, Bytes, Conflicted, Mortal) = (from.Int64(), from.Int64(), from.Int64(), from.Int64());
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+            Tree.Toggle(leaf, from.Varint());
     }
 
     /// <summary>Hashes a key with its context and its siblings: what two replicas must agree on.</summary>
@@ -112,11 +106,11 @@ internal sealed class EventualStore
                     : sibling.ExpiresAt
             ));
 
-    private static int LeafOf(ReadOnlyMemory<byte> key) => MerkleTree.LeafOf(XxHash3.HashToUInt64(key.Span));
-
     private void Count(ReadOnlyMemory<byte> key, StoredKey stored, int sign)
     {
+        Tree.Toggle(StateTable.LeafOf(key), stored.Hash);
         Keys += sign;
+        Mortal += stored.DeadFrom != Timestamp.Max ? sign : 0;
         Bytes += sign * (key.Length + stored.Encoded.Length);
         Conflicted += stored.Siblings > 1 ? sign : 0;
     }

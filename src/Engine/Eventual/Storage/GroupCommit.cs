@@ -211,7 +211,13 @@ internal sealed class GroupCommit<TBatch>
             return true;
         }
         catch (Exception exception)
-            when (exception is InvalidDataException or InvalidOperationException or ArgumentException)
+            when (exception
+                    is InvalidDataException
+                        or InvalidOperationException
+                        or ArgumentException
+                        or WalCorruptionException
+                        or IOException
+            )
         {
             operation.Fail(exception);
             return false;

@@ -19,6 +19,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     private readonly List<(RequestResult Result, Timestamp Logged)> _requests = [];
     private readonly Dictionary<string, RequestResult> _requestsByKey = new(StringComparer.Ordinal);
     private readonly List<(Lsn Lsn, ReadOnlyMemory<byte> Key, Dot Winner)> _dismissed = [];
+    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey?> _before = new(KeyComparer.Instance);
     private Timestamp _lastLogged;
 
     /// <summary>The records.</summary>
@@ -36,7 +37,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     /// <summary>The state of a key.</summary>
     public DottedSet Current(ReadOnlyMemory<byte> key)
     {
-        var state = _changed.TryGetValue(key, out var changed) ? changed.State : store.Find(key)?.Encoded;
+        var state = _changed.TryGetValue(key, out var changed) ? changed.State : Before(key)?.Encoded;
         return state is null ? DottedSet.Empty : DottedSetCodec.Decode(state);
     }
 
@@ -50,6 +51,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         var state = DottedSetCodec.Encode(set);
         if (state.Length + key.Length + Mvcc.Varint.MaxBytes > WalRecordCodec.MaxPayloadBytes)
             return false;
+        Before(key);
         var payload = new PayloadWriter();
         payload.Sized(key.Span);
         payload.Bytes(state);
@@ -98,7 +100,11 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         var payload = new PayloadWriter();
         payload.Varint((ulong)keys.Count);
         foreach (var key in keys)
+        {
+            Before(key);
             payload.Sized(key.Span);
+        }
+
         var lsn = Add(EventualRecordType.Forget, payload.Written);
         foreach (var key in keys)
             _changed[key] = (null, lsn);
@@ -110,12 +116,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         foreach (var (request, logged) in _requests)
             requests.Add(request, logged);
         foreach (var (key, (state, lsn)) in _changed)
-        {
-            if (state is null)
-                store.Forget(key);
-            else
-                store.Set(key, state, lsn);
-        }
+            store.Set(key, _before[key], state, lsn);
 
         foreach (var (lsn, encoded) in _conflicts)
             conflicts.Add(lsn, encoded);
@@ -124,6 +125,10 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     }
 
     public void Dispose() => Records.Dispose();
+
+    /// <summary>Reads the durable state of a key now, because applying must not wait for the disk.</summary>
+    private StoredKey? Before(ReadOnlyMemory<byte> key) =>
+        _before.TryGetValue(key, out var stored) ? stored : _before[key] = store.Find(key);
 
     private Lsn Add(byte type, ReadOnlySpan<byte> payload)
     {

@@ -11,4 +11,10 @@ namespace GrainDb.Engine.Eventual;
 /// From this timestamp on no value can be read; <see cref="Timestamp.Max"/> if one never expires.
 /// </param>
 /// <param name="Siblings">Number of siblings.</param>
-internal sealed record StoredKey(byte[] Encoded, ulong Hash, Lsn Lsn, Timestamp DeadFrom, int Siblings);
+internal sealed record StoredKey(byte[] Encoded, ulong Hash, Lsn Lsn, Timestamp DeadFrom, int Siblings)
+{
+    /// <summary>Hides the state that a key has in a lower layer.</summary>
+    public static readonly StoredKey Forgotten = new([], 0, Lsn.Zero, Timestamp.Max, 0);
+
+    public bool IsForgotten => ReferenceEquals(this, Forgotten);
+}

@@ -98,11 +98,11 @@ internal sealed class CatalogRecovery
         {
             var stored = new byte[StoredValue.LengthOf(write)];
             StoredValue.Write(write, stored);
-            _whole.Store.Apply(write.Key.Span, version, false, Timestamp.Zero, stored);
+            _whole.Store.Table.Apply(write.Key.Span, version, false, Timestamp.Zero, stored);
         }
 
         var (lsn, epoch) = (new Lsn(LastRecord.Lsn.Value + Leap), new Epoch(_whole.Promise.PromisedEpoch.Value + Leap));
-        var isFilled = fresh.TryFill(lsn, epoch, version, new(range.Replicas, []), into =>
+        var isFilled = fresh.TryFill(lsn, epoch, version, new(range.Replicas, []), asRuns: false, (into, _) =>
         {
             new RangeCut(range, lsn, Timestamp.Max, version).Copy(_whole, into, CancellationToken.None);
             return true;

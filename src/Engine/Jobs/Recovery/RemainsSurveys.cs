@@ -29,6 +29,7 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
                     )
                 );
         var (log, whole) = (replica.Log, survey.Parts is [] ? null : replica.ReadWholeLog());
+        using var versions = whole?.Store;
         return new(
             survey.Holder,
             new(nodes.Self, entry.Id),

@@ -3,6 +3,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -62,12 +63,27 @@ internal sealed class SplitFilling(
 
             // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that,
             // and the old replica needs its checkpoints.
-            if (
-                meta.Current is { } snapshot
-                && MayRemove(snapshot, range, old.Options.Incarnation, split.Head)
-                && await nodes.RunAsync(() => old.TryFinish(split))
-            )
-                continue;
+            if (meta.Current is { } snapshot && MayRemove(snapshot, range, old.Options.Incarnation, split.Head))
+            {
+                try
+                {
+                    if (await nodes.RunAsync(() => old.TryFinish(split)))
+                        continue;
+                }
+                catch (Exception exception)
+                    when (exception
+                            is IOException
+                                or WalCorruptionException
+                                or WalBrokenException
+                                or ObjectDisposedException
+                    )
+                {
+                    countFailure();
+                    SplitFillingLog.NotFilled(logger, split.Head.Right, range, exception.Message);
+                    pause = PauseAfterFailure;
+                }
+            }
+
             await Task.Delay(pause, time, stopping).Quietly();
         }
     }

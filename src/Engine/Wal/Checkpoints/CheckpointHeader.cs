@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Wal;
 /// The start of a checkpoint file (little endian):
 /// <code>
 ///  0  8    magic "GRDBCKP\n"
-///  8  u16  format version (2)
+///  8  u16  format version: 2, or 3 if the first block is a manifest of runs
 /// 10  u16  0
 /// 12  u32  bytes of this header: 72 + meta + 4
 /// 16  i64  range id
@@ -40,6 +40,7 @@ internal readonly record struct CheckpointHeader(
 )
 {
     public const ushort Version = 2;
+    public const ushort VersionWithRuns = 3;
     public const int MaxMetaBytes = 16 << 20;
 
     private const ushort VersionWithoutTimestamp = 1;
@@ -49,16 +50,19 @@ internal readonly record struct CheckpointHeader(
 
     private static ReadOnlySpan<byte> Magic => "GRDBCKP\n"u8;
 
+    /// <summary>Whether the versions are in other files, which the first block names.</summary>
+    public bool HasRuns { get; init; }
+
     public int Bytes => (Timestamp is null ? FixedBytesWithoutTimestamp : FixedBytes) + Meta.Length + sizeof(uint);
 
-    /// <summary>Writes a header of the newest version.</summary>
+    /// <summary>Writes a header of the lowest version that describes the content.</summary>
     public void Encode(Span<byte> destination)
     {
         if (Timestamp is not { } timestamp)
             throw new InvalidOperationException("a new checkpoint needs a timestamp");
         destination[..Bytes].Clear();
         Magic.CopyTo(destination);
-        BinaryPrimitives.WriteUInt16LittleEndian(destination[8..], Version);
+        BinaryPrimitives.WriteUInt16LittleEndian(destination[8..], HasRuns ? VersionWithRuns : Version);
         BinaryPrimitives.WriteUInt32LittleEndian(destination[12..], (uint)Bytes);
         BinaryPrimitives.WriteInt64LittleEndian(destination[16..], Range.Value);
         _ = Incarnation.TryWriteBytes(destination[24..], bigEndian: true, out _);
@@ -102,9 +106,9 @@ internal readonly record struct CheckpointHeader(
             return false;
         var version = BinaryPrimitives.ReadUInt16LittleEndian(all.AsSpan(8));
         problem = $"unknown checkpoint format version {version}";
-        if (version > Version)
+        if (version > VersionWithRuns)
             newer = version;
-        if (version is not (Version or VersionWithoutTimestamp))
+        if (version is not (VersionWithRuns or Version or VersionWithoutTimestamp))
             return false;
         var hasTimestamp = version != VersionWithoutTimestamp;
         var fixedBytes = hasTimestamp ? FixedBytes : FixedBytesWithoutTimestamp;
@@ -119,7 +123,10 @@ internal readonly record struct CheckpointHeader(
             new(BinaryPrimitives.ReadUInt64LittleEndian(all.AsSpan(48))),
             hasTimestamp ? new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(all.AsSpan(TimestampOffset))) : null,
             all.AsMemory(fixedBytes, end - fixedBytes)
-        );
+        )
+        {
+            HasRuns = version == VersionWithRuns,
+        };
         return true;
     }
 }

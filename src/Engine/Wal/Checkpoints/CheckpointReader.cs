@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -63,6 +62,9 @@ public sealed class CheckpointReader : IDisposable
 
     /// <summary>A hash of the checksums of all blocks: tells checkpoints of the same position apart.</summary>
     internal ulong Fingerprint { get; }
+
+    /// <inheritdoc cref="CheckpointHeader.HasRuns"/>
+    internal bool HasRuns => _header.HasRuns;
 
     /// <summary>Replaces the timestamp that format version 1 does not store.</summary>
     internal Timestamp LargestOfLog { get; set; }
@@ -167,6 +169,22 @@ public sealed class CheckpointReader : IDisposable
             if (reader is null)
                 file.Dispose();
         }
+    }
+
+    /// <summary>
+    /// Returns the first block of a checkpoint with runs; null for another one, and for a damaged one.
+    /// </summary>
+    internal static byte[]? TryReadManifest(IWalFile file)
+    {
+        if (!CheckpointHeader.TryRead(file, out var header, out _) || !header.HasRuns)
+            return null;
+        var buffer = Array.Empty<byte>();
+        var block =
+            TryReadBlock(file, header.Bytes, 0, ref buffer, out var length, out _).Length == 0
+                ? buffer[..length]
+                : null;
+        LogBuffers.Return(buffer);
+        return block;
     }
 
     private static bool TryCheck(

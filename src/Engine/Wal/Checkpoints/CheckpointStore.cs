@@ -165,7 +165,10 @@ internal sealed class CheckpointStore
                 out var problem
             ) ?? throw new WalCorruptionException(path, 0, problem);
             using var copy = Begin(
-                Header(source.Lsn, source.Epoch, source.Timestamp, source.Meta.Span),
+                Header(source.Lsn, source.Epoch, source.Timestamp, source.Meta.Span) with
+                {
+                    HasRuns = source.HasRuns,
+                },
                 Path.Combine(_directory, WalFileNames.CheckpointCopy(source.Lsn)),
                 origin,
                 pace

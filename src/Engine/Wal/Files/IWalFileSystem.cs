@@ -56,6 +56,12 @@ public interface IWalFileSystem
     /// </summary>
     void Rename(string from, string to);
 
+    /// <summary>
+    /// Gives a durable file that never changes a second name, which is durable after <see cref="SyncDirectory"/>. The
+    /// default makes a copy.
+    /// </summary>
+    void Link(string from, string to) => FileCopy.Make(this, from, to);
+
     /// <summary>The free bytes on the volume that contains <paramref name="directory"/>.</summary>
     long FreeBytes(string directory);
 

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace GrainDb.Engine.Wal.Files;
+namespace GrainDb.Engine.Wal;
 
 /// <summary>
 /// Lends the buffers of logs and checkpoints. The shared pool keeps an array of each size for each thread, which for

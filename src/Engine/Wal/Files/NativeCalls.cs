@@ -56,6 +56,11 @@ internal static partial class NativeCalls
         Sync(handle, path);
     }
 
+    /// <summary>
+    /// False for any error: some file systems have no hard links, and a copy reports what else is wrong.
+    /// </summary>
+    public static bool TryLink(string from, string to) => !OperatingSystem.IsWindows() && LinkUnix(from, to) == 0;
+
     public static void Rename(string from, string to)
     {
         if (OperatingSystem.IsWindows() && Directory.Exists(from))
@@ -205,6 +210,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int RenameUnix(string from, string to);
+
+    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int LinkUnix(string from, string to);
 
     [LibraryImport("kernel32", EntryPoint = "FlushFileBuffers", SetLastError = true)]
     [return: MarshalAs(UnmanagedType.Bool)]

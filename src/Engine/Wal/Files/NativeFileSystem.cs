@@ -74,6 +74,13 @@ public sealed class NativeFileSystem : IWalFileSystem
     public void Rename(string from, string to) => NativeCalls.Rename(from, to);
 
     /// <inheritdoc/>
+    public void Link(string from, string to)
+    {
+        if (!NativeCalls.TryLink(from, to))
+            FileCopy.Make(this, from, to);
+    }
+
+    /// <inheritdoc/>
     public long FreeBytes(string directory) =>
         NativeErrors.Run("statvfs", directory, static d => new DriveInfo(Path.GetFullPath(d)).AvailableFreeSpace);
 

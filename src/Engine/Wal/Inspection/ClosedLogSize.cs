@@ -21,12 +21,13 @@ public static class ClosedLogSize
         var checkpoint = names.FindLast(name => WalFileNames.TryParseCheckpoint(name, out covered));
         var later = names.Where(name => WalFileNames.TryParseSegment(name, out var first) && first > covered);
         return later
+            .Concat(names.Where(name => WalFileNames.TryParseRun(name, out _)))
             .Append(checkpoint)
             .OfType<string>()
             .Sum(name =>
             {
                 using var file = fs.OpenRead(Path.Combine(directory, name));
-                return name == checkpoint ? file.Length : FilledBytes(file);
+                return WalFileNames.TryParseSegment(name, out _) ? FilledBytes(file) : file.Length;
             });
     }
 

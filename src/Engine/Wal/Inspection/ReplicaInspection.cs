@@ -234,7 +234,7 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
         }
     }
 
-    private void Problem(string file, long offset, string reason)
+    public void Problem(string file, long offset, string reason)
     {
         Problems++;
         output.WriteLine($"problem {file} offset {offset}: {reason}");

@@ -27,7 +27,15 @@ public static class WalInspector
     /// <returns>
     /// The number of problems; 0 if every replica would start. Torn tails are printed, but do not count.
     /// </returns>
-    public static int Verify(IWalFileSystem fs, string dir, TextWriter output)
+    public static int Verify(IWalFileSystem fs, string dir, TextWriter output) => Verify(fs, dir, output, _ => []);
+
+    /// <summary>The same, with further checks of each replica's directory.</summary>
+    internal static int Verify(
+        IWalFileSystem fs,
+        string dir,
+        TextWriter output,
+        Func<string, IEnumerable<WalCorruptionException>> findDamage
+    )
     {
         ArgumentNullException.ThrowIfNull(fs);
         ArgumentNullException.ThrowIfNull(output);
@@ -35,6 +43,8 @@ public static class WalInspector
         foreach (var replica in Replicas(fs, dir))
         {
             var inspection = new ReplicaInspection(fs, replica, output, details: false);
+            foreach (var damage in findDamage(replica))
+                inspection.Problem(damage.File, damage.Offset, damage.Reason);
             inspection.Run();
             problems += inspection.Problems;
         }

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Wal.Files;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Wal;

@@ -22,6 +22,9 @@ internal static class WalFileNames
     private const string CheckpointPrefix = "checkpoint-";
     private const string CheckpointSuffix = ".ckpt";
     private const string CopySuffix = ".copy"; // sorts after the checkpoint, as it was written after it
+    private const string RunPrefix = "run-";
+    private const string RunSuffix = ".run";
+    private const string DamagedSuffix = ".damaged";
     private const int Digits = 20;
 
     public static string Segment(Lsn firstLsn) =>
@@ -39,6 +42,15 @@ internal static class WalFileNames
     public static bool TryParseCheckpoint(string name, out Lsn lsn) =>
         TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn)
         || TryParse(name, CheckpointPrefix, CopySuffix, out lsn);
+
+    public static string Run(long id) => RunPrefix + id.ToString("D20", CultureInfo.InvariantCulture) + RunSuffix;
+
+    /// <summary>The name of an empty file which says that a file of a run is damaged.</summary>
+    public static string DamagedRun(long id) => Path.ChangeExtension(Run(id), DamagedSuffix);
+
+    public static bool TryParseRun(string name, out long id) => TryParseRun(name, RunSuffix, out id);
+
+    public static bool TryParseDamagedRun(string name, out long id) => TryParseRun(name, DamagedSuffix, out id);
 
     public static bool IsTemporary(string name) =>
         name.EndsWith(TemporarySuffix, StringComparison.Ordinal)
@@ -58,6 +70,8 @@ internal static class WalFileNames
     public static bool IsPartOfLog(string name) =>
         TryParseSegment(name, out _)
         || TryParseCheckpoint(name, out _)
+        || TryParseRun(name, out _)
+        || TryParseDamagedRun(name, out _)
         || IsTemporary(name)
         || name is SuffixTruncation or InstallCheckpoint or InstallSegment;
 
@@ -65,6 +79,13 @@ internal static class WalFileNames
     public static string Aside(string name) => AsidePrefix + name;
 
     public static bool IsAside(string name) => name.StartsWith(AsidePrefix, StringComparison.Ordinal);
+
+    private static bool TryParseRun(string name, string suffix, out long id)
+    {
+        var isRun = TryParse(name, RunPrefix, suffix, out var number);
+        id = (long)number.Value;
+        return isRun;
+    }
 
     private static bool TryParse(string name, string prefix, string suffix, out Lsn lsn)
     {

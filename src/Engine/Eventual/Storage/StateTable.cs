@@ -1,0 +1,57 @@
+using System.IO.Hashing;
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Eventual;
+
+/// <summary>States in memory, sorted by the leaves of the tree over them. Not thread-safe.</summary>
+internal sealed class StateTable
+{
+    private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<
+        ReadOnlyMemory<byte>,
+        StoredKey
+    >?[MerkleTree.Leaves];
+    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey> _mortal = new(KeyComparer.Instance);
+
+    /// <summary>About the memory that it takes.</summary>
+    public long AllocatedBytes { get; private set; }
+
+    /// <summary>Keys that are deleted or will expire.</summary>
+    public IReadOnlyDictionary<ReadOnlyMemory<byte>, StoredKey> Mortal => _mortal;
+
+    public static int LeafOf(ReadOnlyMemory<byte> key) => MerkleTree.LeafOf(XxHash3.HashToUInt64(key.Span));
+
+    public StoredKey? Find(ReadOnlyMemory<byte> key) =>
+        _leaves[LeafOf(key)] is { } leaf && leaf.TryGetValue(key, out var stored) ? stored : null;
+
+    /// <summary>Replaces the state of a key, or removes it.</summary>
+    public void Set(ReadOnlyMemory<byte> key, StoredKey? stored)
+    {
+        ref var leaf = ref _leaves[LeafOf(key)];
+        if (leaf is not null && leaf.Remove(key, out var old))
+        {
+            _mortal.Remove(key);
+            AllocatedBytes -= BytesOf(key, old);
+        }
+
+        if (stored is null)
+        {
+            leaf = leaf?.Count > 0 ? leaf : null;
+            return;
+        }
+
+        (leaf ??= new(KeyComparer.Instance)).Add(key, stored);
+        if (stored.DeadFrom != Timestamp.Max)
+            _mortal.Add(key, stored);
+        AllocatedBytes += BytesOf(key, stored);
+    }
+
+    /// <summary>The keys of a leaf after <paramref name="after"/>, in order.</summary>
+    public IEnumerable<KeyValuePair<ReadOnlyMemory<byte>, StoredKey>> Leaf(int index, ReadOnlyMemory<byte>? after) =>
+        _leaves[index] is not { } leaf ? []
+        : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0)
+        : leaf;
+
+    private static int BytesOf(ReadOnlyMemory<byte> key, StoredKey stored) =>
+        key.Length + stored.Encoded.Length + EventualReplicaFigures.OverheadPerKey;
+}

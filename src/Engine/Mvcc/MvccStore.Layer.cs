@@ -1,0 +1,73 @@
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Mvcc;
+
+/// <summary>
+/// The store as one layer of a range with runs. These reads show all that it has, whatever its threshold.
+/// </summary>
+public sealed partial class MvccStore
+{
+    /// <summary>No version is older.</summary>
+    internal Timestamp Oldest => new(_oldest);
+
+    /// <summary>No version is newer.</summary>
+    internal Timestamp Newest => new(_newest);
+
+    /// <summary>
+    /// Whether memory ran out in the middle of a change. Views that are still open must not read it then.
+    /// </summary>
+    internal bool IsTorn { get; set; }
+
+    internal static MvccStore Of(IEnumerable<MvccRow> rows)
+    {
+        var store = new MvccStore();
+        foreach (var (key, version) in rows)
+            store.Apply(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
+        return store;
+    }
+
+    /// <summary>An empty store that goes on with this one's threshold, and with what it remembers for feeds.</summary>
+    internal MvccStore NewSuccessor() =>
+        new()
+        {
+            GcThreshold = GcThreshold,
+            _expiries = _expiries,
+            _recent = _recent?.Restart(Newest),
+        };
+
+    /// <summary>The newest version of a key up to a timestamp. Its timestamp is zero if there is none.</summary>
+    internal MvccVersion FindUpTo(ReadOnlySpan<byte> key, Timestamp at) =>
+        SeekWhole(key, at) is var position && IsAt(position, key) ? position.Entry.ToVersion(_slabs) : default;
+
+    /// <summary>Fills a list with the versions from a place on.</summary>
+    internal void CopyFrom(ReadOnlySpan<byte> key, Timestamp at, int limit, List<MvccRow> into)
+    {
+        for (var position = SeekWhole(key, at); position.Leaf is { } leaf && into.Count < limit; )
+        {
+            ref var entry = ref position.Entry;
+            into.Add(new(_slabs.Keys.Memory(entry.KeyPage, entry.KeyOffset, entry.KeyLength), entry.ToVersion(_slabs)));
+            position = position.Index + 1 < leaf.Count ? new(leaf, position.Index + 1) : new(leaf.Next, 0);
+        }
+    }
+
+    /// <summary>Returns the last key before a key, or of all; null if there is none.</summary>
+    internal byte[]? KeyBefore(byte[]? key)
+    {
+        var (leaf, index) = SeekWhole(key, Timestamp.Max);
+        if (key is null || leaf is null)
+            (leaf, index) = (_tree.Last, _tree.Last.Count);
+        else if (index == 0)
+        {
+            leaf = leaf.Previous;
+            index = leaf?.Count ?? 0;
+        }
+
+        return index == 0 ? null : leaf!.Entries[index - 1].Key(_slabs).ToArray();
+    }
+
+    private TreePosition SeekWhole(ReadOnlySpan<byte> key, Timestamp at)
+    {
+        ObjectDisposedException.ThrowIf(IsTorn, this);
+        return _tree.Seek(key, at.Value);
+    }
+}

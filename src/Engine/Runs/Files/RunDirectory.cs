@@ -1,0 +1,255 @@
+using System.Collections.Immutable;
+using GrainDb.Engine.Wal;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>
+/// The files of one open replica's runs. A file is deleted once no kept checkpoint names it and nothing holds it. That
+/// one rule clears up after merges, splits, snapshots and crashes. Thread-safe.
+/// </summary>
+internal sealed class RunDirectory : IDisposable
+{
+    private readonly IWalFileSystem _files;
+    private readonly WriteAheadLog _log;
+
+    // Held while a name changes. So none changes after the end, when the replica may have been opened again.
+    private readonly Lock _changing = new();
+
+    // Guards the following fields. Never held during I/O.
+    private readonly Lock _lock = new();
+    private readonly HashSet<RunHold> _holds = [];
+    private readonly HashSet<long> _present = [];
+    private HashSet<long>? _named;
+    private long _lastId;
+
+    private ImmutableHashSet<long> _damaged = [];
+    private volatile bool _isClosed;
+
+    /// <param name="storage">The node's.</param>
+    /// <param name="files">The disk.</param>
+    /// <param name="log">The replica's log.</param>
+    /// <param name="gate">The replica's gate.</param>
+    public RunDirectory(RunStorage storage, IWalFileSystem files, WriteAheadLog log, Lock gate)
+    {
+        (Storage, _files, _log, Gate, Serial) = (storage, files, log, gate, storage.NextSerial());
+        foreach (var name in files.ListFiles(log.Directory))
+        {
+            if (WalFileNames.TryParseRun(name, out var id))
+                _present.Add(id);
+            else if (WalFileNames.TryParseDamagedRun(name, out id))
+                _damaged = _damaged.Add(id);
+        }
+
+        ReadCheckpoints();
+        _damaged = _damaged.Union((_named ?? []).Except(_present));
+        _present.UnionWith(_damaged);
+        _lastId = _present.DefaultIfEmpty().Max();
+    }
+
+    public RunStorage Storage { get; }
+
+    public Lock Gate { get; }
+
+    /// <summary>
+    /// Tells its files from those of other directories, and of earlier openings, in the node's caches.
+    /// </summary>
+    public long Serial { get; }
+
+    public string Path => _log.Directory;
+
+    public bool HasFiles
+    {
+        get
+        {
+            lock (_lock)
+                return _present.Count > 0;
+        }
+    }
+
+    /// <summary>Whether a file of a run is known to be damaged or missing.</summary>
+    public bool IsDamaged(SortedRun run) =>
+        Volatile.Read(ref _damaged) is { IsEmpty: false } damaged
+        && run.Files.Select(file => file.Id).Any(damaged.Contains);
+
+    /// <summary>Whether a checkpoint keeps files beside these.</summary>
+    public bool NamesMoreThan(RunManifest manifest)
+    {
+        lock (_lock)
+            return _named?.Count > manifest.Files.Count();
+    }
+
+    /// <summary>Returns a block; null only if <paramref name="mode"/> forbids the disk.</summary>
+    /// <exception cref="WalCorruptionException">The block is damaged. Its file is marked.</exception>
+    public byte[]? Read(RunFile file, BlockHandle handle, ReadMode mode, bool isIndex)
+    {
+        var address = new BlockAddress(Serial, file.Id, handle.Offset);
+        if (mode != ReadMode.PastCache && Storage.Cache.Find(address, isIndex) is { } cached)
+            return cached;
+        if (mode == ReadMode.CacheOnly)
+            return null;
+        var block = Load(file, handle);
+        if (mode == ReadMode.ThroughCache)
+            Storage.Cache.Offer(address, block, isIndex);
+        return block;
+    }
+
+    /// <summary>Notes that a file is damaged, also for the next opening if the disk allows.</summary>
+    public void MarkDamaged(long id, WalCorruptionException damage)
+    {
+        lock (_changing)
+        {
+            if (_isClosed || !ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Add(id)))
+                return;
+            RunVerifier.Mark(_files, Path, id);
+        }
+
+        Storage.FoundDamage?.Invoke(damage);
+    }
+
+    /// <param name="runs">Runs that something else still holds; null for all files.</param>
+    public RunHold Hold(SortedRun[]? runs)
+    {
+        var hold = new RunHold(this, runs);
+        lock (_lock)
+            _holds.Add(hold);
+        return hold;
+    }
+
+    public void Release(RunHold hold)
+    {
+        lock (_lock)
+            _holds.Remove(hold);
+    }
+
+    public (long Id, IWalFile File) Create(RunHold hold)
+    {
+        EnsureRoom(0);
+        lock (_changing)
+        {
+            var id = NextId(hold);
+            return (id, _files.Create(PathOf(id)));
+        }
+    }
+
+    public RunFile Link(RunDirectory from, RunFile file, RunHold hold)
+    {
+        lock (_changing)
+        {
+            var id = NextId(hold);
+            _files.Link(from.PathOf(file.Id), PathOf(id));
+            return file with { Id = id };
+        }
+    }
+
+    public void Sync() => _files.SyncDirectory(Path);
+
+    /// <summary>Runs may use half of the log's reserve, because a checkpoint lets the log shrink.</summary>
+    /// <exception cref="DiskFullException">So many more bytes do not fit.</exception>
+    public void EnsureRoom(long bytes)
+    {
+        if (_files.FreeBytes(Path) is var free && free < bytes + (_log.ReservedFreeBytes / 2))
+            throw new DiskFullException(Path, $"{free} bytes are free, too few for a run");
+    }
+
+    public WalBrokenException Break(WalIOException cause) => _log.Break("writing a run failed", cause);
+
+    /// <summary>Runs a change of the log's checkpoints. No file is deleted meanwhile. One at a time.</summary>
+    public void ChangeCheckpoints(Action change)
+    {
+        lock (_lock)
+            _named = null;
+        try
+        {
+            change();
+        }
+        finally
+        {
+            // After a failure only a restart can tell which checkpoints are durable.
+            if (_log.Status != WalStatus.Broken)
+                ReadCheckpoints();
+        }
+    }
+
+    /// <summary>Deletes the files that are not needed any more. Blocks.</summary>
+    public void Sweep()
+    {
+        foreach (var id in FindUnneeded())
+        {
+            lock (_changing)
+            {
+                if (_isClosed)
+                    return;
+                Storage.OpenFiles.Close(Serial, id);
+                _files.Delete(PathOf(id));
+                if (ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Remove(id)))
+                    _files.Delete(System.IO.Path.Combine(Path, WalFileNames.DamagedRun(id)));
+                lock (_lock)
+                    _present.Remove(id);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_changing)
+            _isClosed = true;
+        Storage.OpenFiles.Close(Serial, file: null);
+    }
+
+    private string PathOf(long id) => System.IO.Path.Combine(Path, WalFileNames.Run(id));
+
+    private byte[] Load(RunFile file, BlockHandle handle)
+    {
+        if (Gate.IsHeldByCurrentThread)
+            throw new InvalidOperationException("nobody may read the disk under a replica's gate");
+        ObjectDisposedException.ThrowIf(_isClosed, this);
+        try
+        {
+            using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
+            if (_isClosed)
+                Storage.OpenFiles.Close(Serial, file.Id);
+            return handle.ReadFrom(open.File);
+        }
+        catch (Exception exception) when (RunVerifier.AsDamage(exception, PathOf(file.Id)) is { } damage)
+        {
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            MarkDamaged(file.Id, damage);
+            throw damage;
+        }
+    }
+
+    private long NextId(RunHold hold)
+    {
+        ObjectDisposedException.ThrowIf(_isClosed, this);
+        lock (_lock)
+        {
+            hold.Created.Add(++_lastId);
+            _present.Add(_lastId);
+            return _lastId;
+        }
+    }
+
+    private void ReadCheckpoints()
+    {
+        HashSet<long> named =
+        [
+            .. RunManifest.ReadAll(_files, Path).SelectMany(manifest => manifest.Files, (_, file) => file.Id),
+        ];
+        lock (_lock)
+            _named = named;
+    }
+
+    private List<long> FindUnneeded()
+    {
+        lock (_lock)
+        {
+            if (_named is null || _present.Count == _named.Count || _holds.Any(hold => hold.Runs is null))
+                return [];
+            var held = _holds
+                .SelectMany(hold => hold.Runs!)
+                .Distinct()
+                .SelectMany(run => run.Files, (_, file) => file.Id);
+            return [.. _present.Except(_named).Except(held).Except(_holds.SelectMany(hold => hold.Created)).Order()];
+        }
+    }
+}

@@ -1,0 +1,18 @@
+namespace GrainDb.Engine.Runs;
+
+/// <summary>The sizes of the parts of runs. Readers do not depend on them. Only tests change them.</summary>
+internal sealed record RunSizes
+{
+    public static readonly RunSizes Default = new();
+
+    /// <summary>What a get reads. A value of this size is a block of its own, which only its readers load.</summary>
+    public int BlockBytes { get; init; } = 8 << 10;
+
+    /// <summary>
+    /// The keys and values under one index block and one filter. A snapshot sends them in one message.
+    /// </summary>
+    public int SectionBytes { get; init; } = 256 << 10;
+
+    /// <summary>The keys and values of a file. A split rewrites one file of each run.</summary>
+    public int FileBytes { get; init; } = 16 << 20;
+}

@@ -1,0 +1,124 @@
+using GrainDb.Engine.Mvcc;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>
+/// A store with runs as it was at one moment. Open it under the gate, and read it outside: all reads block. Flushes,
+/// merges, splits and thresholds do not change it, because nothing is ever removed from a table above runs. It may show
+/// versions that were applied later.
+/// </summary>
+/// <param name="layers">The immutable layers.</param>
+/// <param name="table">The active table; null to leave it out.</param>
+/// <param name="threshold">The store's GC threshold.</param>
+internal sealed partial class StoreView(Layers layers, MvccStore? table, Timestamp threshold)
+    : IVersionWalks,
+        IDisposable
+{
+    private readonly RunHold _hold = layers.Directory.Hold(layers.Runs);
+
+    public Layers Layers => layers;
+
+    public Timestamp Threshold => threshold;
+
+    private Lock Gate => layers.Directory.Gate;
+
+    /// <summary>A cursor over all layers. It may skip versions whose summary is not wanted.</summary>
+    public MergingCursor NewCursor(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
+        new([
+            .. table is null ? [] : (VersionCursor[])[new TableCursor(table, Gate)],
+            .. layers.Cursors(mode, isWanted),
+        ]);
+
+    /// <summary>
+    /// The newest version up to a timestamp, which may be a tombstone. Its timestamp is zero if there is none.
+    /// </summary>
+    public MvccVersion Find(ReadOnlySpan<byte> key, Timestamp at, bool withValue)
+    {
+        var newest = default(MvccVersion);
+        if (table is not null)
+        {
+            lock (Gate)
+                newest = table.FindUpTo(key, at);
+        }
+
+        layers.TryFind(key, at, withValue, ReadMode.ThroughCache, ref newest);
+        return newest;
+    }
+
+    public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
+    {
+        ThrowIfCollected(slice.At);
+        return VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into);
+    }
+
+    public List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withValues)
+    {
+        var rows = new List<MvccRow>();
+        var cursor = NewCursor(ReadMode.ThroughCache, part => part.Newest > after && part.Oldest <= upTo);
+        for (cursor.Seek(start, upTo); rows.Count < limit && cursor.IsBefore(end); cursor.Next())
+        {
+            if (cursor.Timestamp > after && cursor.Timestamp <= upTo)
+                rows.Add(withValues ? VersionScans.Copy(cursor) : new(cursor.Key.ToArray(), cursor.Head));
+        }
+
+        return rows;
+    }
+
+    public void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly)
+    {
+        var cursor = NewCursor(ReadMode.ThroughCache);
+        cursor.Seek(key, upTo);
+        for (var (added, bytes) = (0, 0L); added < limit && cursor.IsAt(key); )
+        {
+            var isLast = cursor.Timestamp <= threshold;
+            if (isLast && !cursor.Head.IsLiveAt(threshold))
+                return;
+            var version = cursor.Read();
+            cursor.Next();
+            if (changesOnly && version.IsTombstone && !(cursor.IsAt(key) && cursor.Head.IsLiveAt(version.Timestamp)))
+                continue;
+            into.Add(version);
+            if (isLast || bytes >= KeyLimits.MaxScanPageBytes)
+                return;
+            (added, bytes) = (added + 1, bytes + version.Value.Length);
+        }
+    }
+
+    public ChangeCursor? Export(RangeExport request, byte[]? end, int maxBytes, List<MvccRow> into)
+    {
+        ThrowIfCollected(request.UpTo);
+        var floor = Timestamp.Later(request.After, threshold);
+        var cursor = NewCursor(ReadMode.PastCache, request.ChangesOnly ? part => part.Newest > floor : null);
+        cursor.Seek(request.Key, request.Version);
+        for (var (examined, bytes) = (0, 0); cursor.IsBefore(end); examined++)
+        {
+            if (examined == MvccLimits.MaxExaminedPerSlice || bytes >= maxBytes)
+                return PlaceOf(cursor);
+            var isAbove = cursor.Timestamp > floor;
+            if (isAbove ? cursor.Timestamp <= request.UpTo : !request.ChangesOnly && cursor.Head.IsLiveAt(floor))
+            {
+                into.Add(VersionScans.Copy(cursor));
+                bytes += cursor.Entry.Payload;
+            }
+
+            if (isAbove)
+                cursor.Next();
+            else
+                cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
+        }
+
+        return null;
+    }
+
+    public void Dispose() => _hold.Dispose();
+
+    private static ChangeCursor PlaceOf(VersionCursor cursor) => new(cursor.Key.ToArray(), cursor.Timestamp);
+
+    private void ThrowIfCollected(Timestamp at)
+    {
+        if (at < threshold)
+            throw new InvalidOperationException($"timestamp {at} is below the GC threshold {threshold}");
+    }
+}

@@ -1,0 +1,78 @@
+using GrainDb.Engine.Mvcc;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>Scans through a cursor, with the results of <see cref="MvccStore.Scan"/>.</summary>
+internal static class VersionScans
+{
+    public static MvccScanResult Scan(VersionCursor cursor, ScanSlice slice, List<MvccRow> into)
+    {
+        var (rows, bytes, examined, bound) = (0, 0L, 0, slice.End);
+        if (!slice.IsReverse)
+            cursor.Seek(slice.Start, slice.At);
+        for (; TryNextKey(cursor, slice, bound, out var key); examined++)
+        {
+            if (rows >= slice.Limit || bytes >= slice.MaxBytes || examined >= MvccLimits.MaxExaminedPerSlice)
+                return new(slice.IsReverse ? bound : key.ToArray(), rows, bytes, examined);
+            if (slice.IsReverse)
+                cursor.Seek(bound = key.ToArray(), slice.At);
+            else
+                cursor.SkipTo(key.Span, slice.At);
+            if (!cursor.IsAt(key.Span))
+                continue;
+            if (cursor.Head.IsLiveAt(slice.At))
+            {
+                into.Add(slice.IsKeysOnly ? new(key.ToArray(), cursor.Head) : Copy(cursor));
+                rows++;
+                bytes += key.Length + into[^1].Version.Value.Length;
+            }
+            else
+            {
+                slice.Dead?.Add(new(key.ToArray(), cursor.Head));
+            }
+
+            if (!slice.IsReverse)
+                cursor.SkipTo(key.Span, Timestamp.Zero);
+        }
+
+        return new(null, rows, bytes, examined);
+    }
+
+    /// <summary>
+    /// The cursor's row. It must not keep its block in memory, because answers are limited by their own bytes.
+    /// </summary>
+    public static MvccRow Copy(VersionCursor cursor)
+    {
+        var (key, version) = (cursor.Key, cursor.Read());
+        if (cursor.Entry.IsApart)
+            return new(key.ToArray(), version);
+        byte[] both = [.. key.Span, .. version.Value.Span];
+        return new(both.AsMemory(0, key.Length), version with { Value = both.AsMemory(key.Length) });
+    }
+
+    private static bool TryNextKey(VersionCursor cursor, ScanSlice slice, byte[]? bound, out ReadOnlyMemory<byte> key)
+    {
+        key = cursor.Key;
+        if (!slice.IsReverse)
+            return cursor.IsBefore(bound);
+        var before = cursor.KeyBefore(bound);
+        key = before;
+        return before is not null && key.Span.SequenceCompareTo(slice.Start) >= 0;
+    }
+}
+
+/// <summary>The arguments of <see cref="MvccStore.Scan"/>.</summary>
+internal readonly record struct ScanSlice(
+    byte[] Start,
+    byte[]? End,
+    Timestamp At,
+    int Limit,
+    int MaxBytes,
+    bool IsReverse = false,
+    bool IsKeysOnly = false
+)
+{
+    /// <summary>Receives the deleted and expired versions that decide their keys; null if nobody needs them.</summary>
+    public List<MvccRow>? Dead { get; init; }
+}

@@ -1,0 +1,39 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>Writes the checkpoint of a replica of either family, with its manifest if it has runs.</summary>
+internal static class RunCheckpoint
+{
+    /// <summary>Blocks. Call it within <see cref="RunDirectory.ChangeCheckpoints"/>.</summary>
+    /// <param name="log">The replica's log.</param>
+    /// <param name="lsn">The last record of the state.</param>
+    /// <param name="meta">The owner's description of the state.</param>
+    /// <param name="stack">Its runs, which were flushed at that record and not since; null if it has none.</param>
+    /// <param name="pace">Limits the rate.</param>
+    /// <param name="writeRest">Writes the owner's blocks.</param>
+    public static void Write(
+        WriteAheadLog log,
+        Lsn lsn,
+        byte[] meta,
+        LayerStack? stack,
+        CheckpointPace? pace,
+        Action<CheckpointWriter> writeRest
+    )
+    {
+        using var writer = log.BeginCheckpoint(lsn, meta, pace, hasRuns: stack is not null);
+        var saved = stack?.Capture();
+        if (saved is var (manifest, _))
+            writer.WriteBlock(manifest.Encode());
+        writeRest(writer);
+        writer.Commit();
+        if (stack is not { HasReplacedFiles: true })
+            return;
+
+        // The older checkpoint would keep the inputs of a merge, for good if nothing more is written.
+        log.CopyCheckpoint(pace: null, CancellationToken.None);
+        stack.SavedReplacements = saved!.Value.Replacements;
+    }
+}

@@ -1,0 +1,245 @@
+using System.Collections.Immutable;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Wal;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>
+/// What the replicas of a node share to keep more data than fits into memory. It decides which table is flushed and
+/// which runs are merged; the host only lends it threads. Thread-safe. See docs/protocols/runs.md.
+/// </summary>
+/// <param name="memory">The node's guard.</param>
+/// <param name="schedule">Runs work later, on a thread that may wait for the disk.</param>
+internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
+{
+    /// <summary>If all tables take less than this part of the budget, something else fills the memory.</summary>
+    private const int WorthwhilePart = 16;
+
+    private readonly Lock _relieving = new();
+    private ImmutableList<IRunOwner> _owners = [];
+    private bool _hasLastSucceeded = true;
+    private long _serial;
+    private long _writtenBytes;
+
+    public RunSizes Sizes { get; init; } = RunSizes.Default;
+
+    public RunUse Use { get; init; }
+
+    public BlockCache Cache { get; } = new(memory);
+
+    public OpenFiles OpenFiles { get; } = new();
+
+    public FetchQueue Fetches { get; } = new(schedule);
+
+    /// <summary>Told once of each damaged file.</summary>
+    public Action<WalCorruptionException>? FoundDamage { get; init; }
+
+    /// <summary>Told of a flush or merge that has failed. The next round tries again.</summary>
+    public Action<Exception>? Failed { get; init; }
+
+    /// <summary>Whether a replica may get its first run. An older node could not take its snapshots.</summary>
+    public bool MayBegin => Use != RunUse.Never && !memory.HasOlderPeers;
+
+    public long WrittenBytes => Volatile.Read(ref _writtenBytes);
+
+    public IReadOnlyList<IRunOwner> Owners => Volatile.Read(ref _owners);
+
+    public long StoredBytes => Owners.Sum(owner => owner.Stack?.Layers.Runs.Sum(run => run.Bytes) ?? 0);
+
+    public int DamagedReplicas => Owners.Count(owner => owner.Stack is { IsDamaged: true });
+
+    public long NextSerial() => Interlocked.Increment(ref _serial);
+
+    public void CountWritten(int bytes) => Interlocked.Add(ref _writtenBytes, bytes);
+
+    public void Add(IRunOwner owner) => ImmutableInterlocked.Update(ref _owners, owners => owners.Add(owner));
+
+    public void Remove(IRunOwner owner) => ImmutableInterlocked.Update(ref _owners, owners => owners.Remove(owner));
+
+    /// <summary>
+    /// Whether a state of this size should go straight to runs, because memory would be tight with it.
+    /// </summary>
+    public bool ShouldBypassMemory(long bytes) =>
+        MayBegin && bytes > memory.BudgetBytes / WorthwhilePart && memory.WouldBeTight(bytes);
+
+    /// <summary>
+    /// Flushes the largest tables until memory is not tight any more. Blocks; call it without any gate.
+    /// </summary>
+    public void Relieve()
+    {
+        if (Use == RunUse.Always && MayBegin)
+        {
+            Cache.FixedCapacity = 0;
+            foreach (
+                var owner in Owners.Where(owner => owner.TableBytes > 0 && RunsOf(owner) < MergePolicy.CrowdedRuns)
+            )
+                TryFlush(owner);
+        }
+
+        RelieveWhile(() => memory.WouldBeTight(0));
+    }
+
+    /// <summary>For work that fills tables and may wait: it helps the flushes if it has outrun them.</summary>
+    public void AwaitRoom()
+    {
+        if (memory.IsFlushBehind)
+            RelieveWhile(() => memory.IsFlushBehind);
+    }
+
+    /// <summary>
+    /// Does one merge for each replica that needs one, and deletes unneeded files. Blocks. One call at a time.
+    /// </summary>
+    /// <param name="newPace">Limits the rate of a merge.</param>
+    /// <param name="cancellationToken">Ends the work.</param>
+    /// <returns>Whether it merged anything.</returns>
+    public bool Merge(Func<CheckpointPace?> newPace, CancellationToken cancellationToken)
+    {
+        var hasMerged = false;
+        foreach (var owner in Owners.OrderByDescending(RunsOf).ToList())
+        {
+            Try(owner.RunFiles!.Sweep);
+            if (RunsOf(owner) == 0)
+                continue;
+            var (pace, looked) = (newPace(), 0L);
+            hasMerged |= TryMerge(owner, looksForGarbage: true, bytes =>
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                pace?.Written(bytes);
+                if (bytes - looked < Sizes.FileBytes)
+                    return;
+                looked = bytes;
+
+                // A long merge must not let runs pile up until writes wait.
+                foreach (var crowded in Owners.Where(each => RunsOf(each) > MergePolicy.CrowdedRuns))
+                {
+                    pace?.Hurry();
+                    TryMerge(crowded, looksForGarbage: false, _ => cancellationToken.ThrowIfCancellationRequested());
+                }
+            });
+        }
+
+        return hasMerged;
+    }
+
+    /// <summary>Checks files of a replica, open or not, and marks the damaged ones. Blocks.</summary>
+    /// <returns>Whether there were any.</returns>
+    public bool Scrub(IWalFileSystem files, string directory, Func<RunFile, bool> isChosen)
+    {
+        var isDamaged = false;
+        try
+        {
+            foreach (
+                var (id, damage) in files.DirectoryExists(directory)
+                    ? RunVerifier.Check(files, directory, isChosen)
+                    : []
+            )
+            {
+                isDamaged = true;
+                RunVerifier.Mark(files, directory, id); // first, because the replica may be opened meanwhile
+                if (Owners.FirstOrDefault(owner => owner.RunFiles!.Path == directory) is { } open)
+                    open.RunFiles!.MarkDamaged(id, damage);
+                else
+                    FoundDamage?.Invoke(damage);
+            }
+        }
+        catch (IOException)
+        {
+            // The replica was deleted or has replaced a checkpoint meanwhile. Its files are due again later.
+        }
+
+        return isDamaged;
+    }
+
+    /// <summary>The replicas whose merge has not begun.</summary>
+    public int CountWaitingMerges() =>
+        Owners
+            .Where(owner => RunsOf(owner) > 0)
+            .Count(owner =>
+            {
+                lock (owner.RunFiles!.Gate)
+                    return owner.Stack is { IsMergeDue: true };
+            });
+
+    private static int RunsOf(IRunOwner owner) => owner.Stack?.Layers.Runs.Length ?? 0;
+
+    private void RelieveWhile(Func<bool> isNeeded)
+    {
+        if (memory.IsHeapFull)
+            Cache.Clear();
+        Cache.Trim();
+        var failed = new List<IRunOwner>();
+        while (isNeeded())
+        {
+            // The lock is taken for each flush, so that a helper leaves as soon as it has room.
+            lock (_relieving)
+            {
+                if (!isNeeded())
+                    break;
+                if (FindLargest(failed) is not { } owner)
+                {
+                    memory.IsFlushHelping = false;
+                    return;
+                }
+
+                memory.IsFlushHelping |= failed is [] && _hasLastSucceeded;
+                _hasLastSucceeded = TryFlush(owner);
+                if (_hasLastSucceeded)
+                    continue;
+                failed.Add(owner);
+                Try(owner.RunFiles!.Sweep);
+            }
+        }
+
+        memory.IsFlushHelping = MayBegin;
+    }
+
+    private IRunOwner? FindLargest(List<IRunOwner> except)
+    {
+        var tables = Owners
+            .Except(except)
+            .Where(owner => MayBegin || owner.Stack is not null)
+            .Select(owner => (Owner: owner, Bytes: owner.TableBytes))
+            .ToList();
+        return tables.Sum(table => table.Bytes) > memory.BudgetBytes / WorthwhilePart
+            ? tables.MaxBy(table => table.Bytes).Owner
+            : null;
+    }
+
+    private bool TryFlush(IRunOwner owner) =>
+        Try(() =>
+        {
+            owner.Freeze();
+            owner.FlushFrozen();
+        });
+
+    private bool TryMerge(IRunOwner owner, bool looksForGarbage, Action<long> progress)
+    {
+        var hasMerged = false;
+        Try(() =>
+        {
+            using var merge = owner.BeginMerge(looksForGarbage);
+            merge?.Run(progress);
+            hasMerged = merge is not null;
+        });
+        Try(owner.RunFiles!.Sweep);
+        return hasMerged;
+    }
+
+    private bool Try(Action work)
+    {
+        try
+        {
+            work();
+            return true;
+        }
+        catch (Exception exception) when (exception is ObjectDisposedException or WalCorruptionException)
+        {
+            return false; // the replica has left memory, or waits for its repair
+        }
+        catch (Exception exception) when (exception is IOException or WalBrokenException)
+        {
+            Failed?.Invoke(exception);
+            return false;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Diagnostics.CodeAnalysis;
+using GrainDb.Engine.Mvcc;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Runs;
+
+/// <summary>
+/// All versions of a strong range: the active table and, once memory has been short, the layers under it. Its content
+/// is that of one <see cref="MvccStore"/> with all versions. The replica's gate guards it, and nothing here waits for
+/// the disk.
+/// </summary>
+internal sealed partial class VersionStore : IDisposable
+{
+    /// <summary>Takes all new versions. Above layers it must not be collected, or read alone.</summary>
+    public MvccStore Table { get; private set; } = new();
+
+    /// <summary>Null while the table has all versions.</summary>
+    public LayerStack? Stack { get; private set; }
+
+    [MemberNotNullWhen(true, nameof(Stack))]
+    public bool HasLayers => Stack is not null;
+
+    public Timestamp GcThreshold => Table.GcThreshold;
+
+    /// <summary>A key counts once for each layer that has it.</summary>
+    public long Keys => Sum(table => table.Keys, run => run.Keys);
+
+    public long Versions => Sum(table => table.Versions, run => run.Versions);
+
+    public long PayloadBytes => Table.PayloadBytes + (Stack?.Layers.Summary.Payload ?? 0);
+
+    /// <summary>The memory of the tables.</summary>
+    public long AllocatedBytes => Sum(table => table.AllocatedBytes, _ => 0);
+
+    public long FlushableBytes => Sum(table => table.Versions == 0 ? 0 : table.AllocatedBytes, _ => 0);
+
+    public long RunBytes => Sum(_ => 0, run => run.Bytes);
+
+    public bool CanReadAt(Timestamp at) => Table.CanReadAt(at);
+
+    /// <summary>Begins an empty store with runs.</summary>
+    public void Load(RunDirectory directory, RunManifest manifest)
+    {
+        Table.SetGcThreshold(manifest.GcThreshold);
+        if (manifest.Runs is not [])
+            Stack = new(directory, manifest);
+    }
+
+    /// <summary>Sets the table aside for a flush, and begins an empty one.</summary>
+    /// <param name="directory">Where the runs will be.</param>
+    /// <param name="mayCollect">Whether flushes and merges may use the present threshold from now on.</param>
+    public void Freeze(RunDirectory directory, bool mayCollect)
+    {
+        Stack ??= LayerStack.Begin(directory);
+        var old = Table;
+        var next = old.Versions == 0 ? old : old.NewSuccessor();
+        Stack.Add(next == old ? [] : [old], [], mayCollect || RunFaults.NewestThreshold ? GcThreshold : Timestamp.Zero);
+        Table = next;
+    }
+
+    /// <summary>Only with layers.</summary>
+    public StoreView OpenView(bool withTable = true) => new(Stack!.Layers, withTable ? Table : null, GcThreshold);
+
+    /// <summary>About how many bytes a copy of the versions from a key on has.</summary>
+    public long MeasureFrom(byte[] key) =>
+        Sum(
+            table => table.MeasureFrom(key),
+            run =>
+                run.Files.Sum(file =>
+                    file.EndsBefore(key) ? 0
+                    : file.BeginsBefore(key) ? file.Bytes / 2
+                    : file.Bytes
+                )
+        );
+
+    public void Dispose() => Stack?.Dispose();
+
+    private long Sum(Func<MvccStore, long> ofTable, Func<SortedRun, long> ofRun) =>
+        ofTable(Table) + (Stack?.Layers is { } layers ? layers.Frozen.Sum(ofTable) + layers.Runs.Sum(ofRun) : 0);
+}

@@ -1,0 +1,98 @@
+using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.State;
+
+/// <summary>Reads the replica's versions where that may need the disk.</summary>
+public sealed partial class RangeReplica
+{
+    /// <summary>
+    /// Walks over the versions as they are now: at once if all are in memory, and otherwise on a thread that may wait.
+    /// Call it with the gate, and await it without.
+    /// </summary>
+    /// <returns>Why the versions could not be read; null if they were.</returns>
+    internal ValueTask<Failure?> WalkAsync(Action<IVersionWalks> walk)
+    {
+        if (Store.HasLayers)
+            return new(ReadAsync(Store.OpenView(), walk));
+        walk(new TableWalks(Store.Table));
+        return default;
+    }
+
+    /// <summary>The same on this thread, which blocks. Call it without the gate.</summary>
+    /// <param name="walk">Also gets the GC threshold.</param>
+    internal T Walk<T>(Func<IVersionWalks, Timestamp, T> walk) =>
+        Read(table => walk(new TableWalks(table), table.GcThreshold), view => walk(view, view.Threshold));
+
+    /// <summary>Fetches what an attempt has missed. The next attempt must repeat all checks.</summary>
+    /// <returns>Why the request must end; null if it can go on.</returns>
+    internal async Task<Failure?> FetchAsync(FetchedAnswers into, IEnumerable<LayerQuery> queries)
+    {
+        if (into.Bytes > FetchedAnswers.MaxBytes)
+            return Failure.NotApplied(
+                ErrorCode.TransactionTooLarge,
+                $"the request depends on more than {FetchedAnswers.MaxBytes} bytes of values that are on disk"
+            );
+        if (into.Restarts >= FetchedAnswers.MaxRestarts)
+            return Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"range {Range} is written faster than the request can read it from disk"
+            );
+        Task<Failure?> fetching;
+        lock (Gate)
+        {
+            if (_state.Store.Stack?.Generation is not { } generation)
+                return null;
+            fetching = ReadAsync(Store.OpenView(withTable: false), view => into.Fetch(view, generation, queries));
+        }
+
+        return await fetching;
+    }
+
+    /// <summary>Reads a view on a thread that may wait, and closes it.</summary>
+    internal Task<Failure?> ReadAsync(StoreView view, Action<StoreView> read) =>
+        Options.Runs!.Fetches.RunAsync(() =>
+        {
+            try
+            {
+                using (view)
+                    read(view);
+                return null;
+            }
+            catch (Exception exception)
+                when (exception is WalCorruptionException or IOException or ObjectDisposedException)
+            {
+                return Unreadable(exception);
+            }
+        });
+
+    /// <summary>Reads the table under the gate if it has all versions, and otherwise a view outside the gate.</summary>
+    private T Read<T>(Func<MvccStore, T> inMemory, Func<StoreView, T> withRuns)
+    {
+        StoreView view;
+        lock (Gate)
+        {
+            if (!Store.HasLayers)
+                return inMemory(Store.Table);
+            view = Store.OpenView();
+        }
+
+        using (view)
+            return withRuns(view);
+    }
+
+    /// <summary>If there are other voters, the caller tries again, and one of them is about to lead.</summary>
+    private Failure Unreadable(Exception exception)
+    {
+        lock (Gate)
+            return Failure.NotApplied(
+                exception is WalCorruptionException && Configurations.Current.Voters.Length == 1
+                    ? ErrorCode.Corruption
+                    : ErrorCode.Unavailable,
+                $"range {Range} cannot read its runs: {exception.Message}"
+            );
+    }
+}

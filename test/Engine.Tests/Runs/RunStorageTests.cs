@@ -1,0 +1,142 @@
+using System.Text;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Runs;
+
+/// <summary>When a node flushes and merges, and what that costs.</summary>
+public sealed class RunStorageTests
+{
+    [Fact]
+    public void The_bytes_of_a_file_and_its_manifest_stay_as_they_are()
+    {
+        var bytes = new List<byte>();
+        var writer = new RunFileWriter(1, new() { BlockBytes = 64 }, part => bytes.AddRange(part));
+        writer.Add("a"u8, new(9), isTombstone: true, default, []);
+        writer.Add("a"u8, new(5), isTombstone: false, new(7), "v"u8);
+        writer.Add("b"u8, new(6), isTombstone: false, default, new byte[64]);
+
+        var manifest = new RunManifest(new(4), [new([writer.Finish()])]).Encode();
+
+        Assert.Equal(
+            "AD2A4CDFC40265A44DDE783E30ED5748",
+            Convert.ToHexString(System.IO.Hashing.XxHash128.Hash([.. bytes, .. manifest]))
+        );
+    }
+
+    [Theory]
+    [InlineData(false, false, MemoryLevel.Ample)]
+    [InlineData(true, false, MemoryLevel.Exhausted)]
+    [InlineData(false, true, MemoryLevel.Exhausted)]
+    public void A_node_is_full_only_if_it_cannot_flush(bool hasOlderPeers, bool isDiskFull, MemoryLevel level)
+    {
+        var replica = new DiskReplica(new(), budget: 50_000);
+        var memory = replica.Replica.Options.Memory;
+        Put(replica, 1, keys: 500);
+        Assert.Equal((MemoryLevel.Tight, true), (memory.Level, memory.IsFlushBehind));
+        (memory.HasOlderPeers, replica.Disk.CapacityBytes) = (
+            hasOlderPeers,
+            isDiskFull ? replica.Disk.UsedBytes : long.MaxValue
+        );
+
+        replica.Storage.Relieve();
+
+        Assert.Equal((level, level == MemoryLevel.Ample), (memory.Level, replica.RunPaths is not []));
+        (memory.HasOlderPeers, replica.Disk.CapacityBytes) = (false, long.MaxValue);
+        replica.Storage.Relieve();
+        Assert.Equal((MemoryLevel.Ample, 500), (memory.Level, replica.Content().Count));
+    }
+
+    [Fact]
+    public void A_range_that_fits_gets_no_runs_and_one_that_no_longer_does_loads_into_them()
+    {
+        var replica = new DiskReplica(new(), budget: 1 << 20);
+        Put(replica, 1, keys: 500);
+        replica.Storage.Relieve();
+        replica.Checkpoint();
+        Assert.Empty(replica.RunPaths);
+
+        var small = new DiskReplica(replica.Disk.AfterProcessKill(), budget: 50_000);
+
+        Assert.Equal(0, small.Replica.Store.Table.Versions);
+        Assert.Equal(replica.Content(), small.Content());
+        Assert.True(small.Replica.ShouldCheckpoint());
+    }
+
+    [Fact]
+    public void Small_tombstones_in_the_table_give_the_disk_back_once_the_threshold_passes_them()
+    {
+        var replica = new DiskReplica(new());
+        Put(replica, 1, keys: 100);
+        replica.Replica.Flush();
+        var before = replica.Storage.StoredBytes;
+        replica.Write(20, [.. Enumerable.Range(0, 50).Select(key => RangeRig.Delete($"{key * 2}/1"))]);
+        replica.Collect(19);
+        Assert.Equal((false, new Timestamp(20)), (replica.Merge(), replica.Replica.FindShrinkingThreshold()));
+
+        replica.Collect(20);
+
+        Assert.Equal((true, false), (replica.Merge(), replica.Merge()));
+        Assert.InRange(replica.RunPaths.Sum(path => replica.Disk.ReadAll(path).Length), before * 0.45, before * 0.55);
+    }
+
+    [Fact]
+    public void Merges_keep_the_runs_few_and_write_each_byte_a_few_times()
+    {
+        var replica = new DiskReplica(new());
+        for (var flush = 1UL; flush <= 100; flush++)
+        {
+            Put(replica, flush, keys: 5);
+            replica.Replica.Flush();
+            replica.Merge();
+            Assert.InRange(replica.Owner.Stack!.Layers.Runs.Length, 1, MergePolicy.CrowdedRuns);
+        }
+
+        Assert.InRange((double)replica.Storage.WrittenBytes / replica.Storage.StoredBytes, 2, 5);
+        Assert.StartsWith("2/", Encoding.UTF8.GetString(replica.Replica.FindMiddle()!), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_view_keeps_the_files_that_a_merge_has_replaced()
+    {
+        var replica = RunCrashTests.Filled();
+        var files = replica.RunPaths;
+        using (replica.Replica.Store.OpenView())
+        {
+            Assert.True(replica.Merge());
+            replica.Checkpoint();
+            Assert.All(files, file => Assert.Contains(file, replica.RunPaths));
+        }
+
+        replica.Merge();
+        Assert.Empty(files.Intersect(replica.RunPaths));
+    }
+
+    [Fact]
+    public void A_full_cache_takes_versions_only_at_their_second_read()
+    {
+        var cache = new BlockCache(new MemoryGuard("node1", 100_000));
+        for (var offset = 0; offset < 1000; offset++)
+            cache.Offer(new(1, 1, offset), new byte[1000], isIndex: false);
+        Assert.NotNull(cache.Find(new(1, 1, 0), isIndex: false));
+        Assert.Null(cache.Find(new(1, 1, 999), isIndex: false));
+
+        cache.Offer(new(1, 1, 999), new byte[1000], isIndex: false);
+
+        Assert.Equal(
+            [0, 999],
+            ((int[])[0, 1, 999]).Where(offset => cache.Find(new(1, 1, offset), isIndex: false) is not null)
+        );
+        Assert.InRange(cache.Bytes, 80_000, 90_000);
+    }
+
+    private static void Put(DiskReplica replica, ulong at, int keys) =>
+        replica.Write(
+            at,
+            [.. Enumerable.Range(0, keys).Select(key => RangeRig.Put($"{key}/{at}", new Random(key).GetHexString(200)))]
+        );
+}
