@@ -6,13 +6,15 @@
 #
 # Each cluster has three processes, and clients ask all of them. Prints medians of ROUNDS (5) rounds of SECS (4)
 # seconds, after WARM (15) seconds, and the slowest and the fastest round. WORKS names the workloads. BASE_PORT (28700).
+# KEYS (20000) are filled first; a workload such as get:1000 draws from another number. AFTER_MEGABYTES is the memory
+# budget of each node of the second cluster.
 # Needs a Release build of the load tool. Exit codes: 0 done, 1 a request failed, 2 wrong use.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 loadtool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool
 base=${BASE_PORT:-28700}
-keys=20000
+keys=${KEYS:-20000}
 
 if [ $# != 2 ]; then
     sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
@@ -21,10 +23,11 @@ fi
 
 scratch=$(mktemp -d)
 declare -A binary=([before]=$1 [after]=$2) first=([before]=$base [after]=$((base + 40)))
+declare -A budget=([before]="" [after]=${AFTER_MEGABYTES:+GrainDb__MemoryMegabytes=$AFTER_MEGABYTES})
 cluster() { # side command
     GRAINDB_BINARY=${binary[$1]} GRAINDB_DATA=$scratch/$1 GRAINDB_HTTP_BASE=${first[$1]} \
         GRAINDB_SILO_BASE=$((first[$1] + 10)) GRAINDB_GATEWAY_BASE=$((first[$1] + 20)) \
-        "$repository/deploy/local-cluster.sh" "$2" >/dev/null
+        env ${budget[$1]:+"${budget[$1]}"} "$repository/deploy/local-cluster.sh" "$2" >/dev/null
 }
 trap 'cluster before down || true; cluster after down || true; rm -rf "$scratch"' EXIT
 trap 'exit 1' INT TERM
@@ -32,8 +35,10 @@ trap 'exit 1' INT TERM
 urls() { seq -s , -f 'http://127.0.0.1:%g' $((first[$1] + 1)) $((first[$1] + 3)); }
 figure() { sed -n "s/^ *\"$1\": *\([0-9]*\).*/\1/p" "$scratch/report"; }
 drive() { # side work seconds: prints operations a second, and microseconds of the servers for each
-    "$loadtool" run --endpoints "$(urls "$1")" --workload "$2" --keys $keys --warmup 1s --duration "$3s" \
-        --json "$scratch/report" \
+    local work drawn
+    IFS=: read -r work drawn <<<"$2"
+    "$loadtool" run --endpoints "$(urls "$1")" --workload "$work" --keys "${drawn:-$keys}" \
+        --warmup 1s --duration "$3s" --json "$scratch/report" \
         --server-pid "$(cut -d ' ' -f 1 "$scratch/$1"/run/*.pid | paste -s -d ,)" >/dev/null
     grep -q '"errors": *{}' "$scratch/report" ||
         { echo "compare-builds: $1 $2: $(grep -A 3 '"errors"' "$scratch/report")" >&2; exit 1; }
@@ -46,7 +51,7 @@ spread() {
 
 for side in before after; do
     cluster $side up
-    "$loadtool" fill --endpoints "$(urls $side)" --keys $keys >/dev/null
+    "$loadtool" fill --endpoints "$(urls $side)" --keys "$keys" --clients 4 --batch 500 >/dev/null
 done
 for work in ${WORKS:-get scan put transfer}; do
     for side in before after; do drive $side "$work" "${WARM:-15}" >/dev/null; done

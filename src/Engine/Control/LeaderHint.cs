@@ -13,7 +13,7 @@ internal readonly record struct LeaderHint(string? Leader, string? Transferee, T
     public string? Serving => LeaseOverFor < TimeSpan.Zero ? Leader : null;
 
     /// <summary>
-    /// Whether the replica will hear of the next leader. After two leases of silence it may have lost its vote or its
+    /// Whether the replica will hear of the next leader. After three leases of silence it may have lost its vote or its
     /// place.
     /// </summary>
     public bool IsTrusted => Leader is not null && LeaseOverFor < Lease * 2;

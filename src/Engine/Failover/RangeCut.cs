@@ -46,6 +46,7 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
             if (
                 newest.IsZero
                 || reader.IsUnfilled
+                || replica.HasDamagedRun
                 || newest < replica.Store.GcThreshold
                 || (isImported && replica.Store.GcThreshold.IsZero)
             )

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -27,6 +28,7 @@ internal static class VersionPages
             (next, var readAt) = replica.Walk(
                 (versions, threshold) =>
                 {
+                    (versions as StoreView)?.UnwantedUpTo = after;
                     var request = new RangeExport(
                         cursor.Key,
                         cursor.Timestamp,

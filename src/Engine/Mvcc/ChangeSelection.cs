@@ -120,6 +120,21 @@ public sealed class ChangeSelection
         return changes;
     }
 
+    /// <summary>Forgets the changes, so that they can be offered again.</summary>
+    internal void Clear()
+    {
+        _groups.Clear();
+        _newestFirst.Clear();
+        (Count, _bytes) = (0, 0);
+    }
+
+    /// <summary>More keys expire at a timestamp than were offered.</summary>
+    internal void CutAt(Timestamp at)
+    {
+        if (_groups.TryGetValue(at.Value, out var group))
+            (group.IsCut, UpTo) = (true, at);
+    }
+
     private void RemoveNewest()
     {
         var newest = _newestFirst.Dequeue();

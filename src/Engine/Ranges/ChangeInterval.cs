@@ -28,8 +28,22 @@ internal sealed class ChangeInterval
     /// <summary>The exclusive end; null for none.</summary>
     public byte[]? End { get; }
 
-    public ChangeSelection Select(Timestamp after, Timestamp upTo) =>
-        new(after, upTo, _request.MaxChanges, _request.MaxBytes, _filter)
+    /// <summary>Whether both certainly select the same.</summary>
+    public bool HasChangesOf(ChangeInterval other) =>
+        (_filter, other._filter) is (null, null)
+        && (_request.WithExpiries, End is null) == (other._request.WithExpiries, other.End is null)
+        && Start.SequenceEqual(other.Start)
+        && End.AsSpan().SequenceEqual(other.End);
+
+    /// <summary>An empty selection with the limits of so many answers.</summary>
+    public ChangeSelection Select(Timestamp after, Timestamp upTo, int answers = 1) =>
+        new(
+            after,
+            upTo,
+            int.CreateSaturating((long)_request.MaxChanges * answers),
+            (long)_request.MaxBytes * answers,
+            _filter
+        )
         {
             WithExpiries = _request.WithExpiries,
             ExpiredKey = after == _request.After ? _request.ExpiredKey : default,

@@ -53,10 +53,6 @@ public sealed class FollowerReader(
         }
     }
 
-    /// <summary>Reads a key if that needs no disk.</summary>
-    public ReadResult Read(RangeRead request) =>
-        TryRead(request, fetched: null, out _) ?? ReadResult.Failed(Unavailable("the key is not in memory"));
-
     private ReadResult? TryRead(RangeRead request, FetchedAnswers? fetched, out LayerQuery? missing)
     {
         missing = null;

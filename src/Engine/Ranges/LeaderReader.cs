@@ -271,16 +271,19 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 else if (isCommitted)
                 {
                     var threshold = _replica.Store.GcThreshold;
-                    walking = _replica.WalkAsync(versions =>
-                    {
-                        var next = versions.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
-                        page = new()
+                    walking = _replica.WalkAsync(
+                        versions =>
                         {
-                            NextKey = next?.Key ?? _descriptor.End,
-                            NextVersion = next?.Timestamp ?? Timestamp.Max,
-                            GcThreshold = threshold,
-                        };
-                    });
+                            var next = versions.Export(request, _descriptor.End, VersionBlock.TargetBytes, rows);
+                            page = new()
+                            {
+                                NextKey = next?.Key ?? _descriptor.End,
+                                NextVersion = next?.Timestamp ?? Timestamp.Max,
+                                GcThreshold = threshold,
+                            };
+                        },
+                        isLong: true
+                    );
                 }
             }
 
@@ -453,7 +456,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         // Check only the rows of this page. The next page checks the rest.
         if (page.ResumeKey is { } resume)
             (start, end) = page.Request.Reverse ? (resume, end) : (start, resume);
-        foreach (var row in versions.Between(start, end, at, highest, int.MaxValue, withValues: true))
+        foreach (var row in versions.Between(start, end, at, highest, int.MaxValue, withOrigins: true))
             uncertain = Timestamp.Later(uncertain, UncertainAt(row.Version, limit));
         return isMore;
     }

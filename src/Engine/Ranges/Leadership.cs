@@ -254,8 +254,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             RetryAfter = DiskFullRetry,
         };
 
-    private bool IsOutrun =>
-        Replica.Options is { Runs: not null, Memory.IsFlushBehind: true } || Replica.HasTooManyRuns;
+    private bool IsOutrun => !IsSystem && (Replica.Options.Memory.IsFlushBehind || Replica.HasTooManyRuns);
 
     private async ValueTask<T> AfterWaitAsync<TRequest, T>(TRequest request, Func<TRequest, ValueTask<T>> write)
     {

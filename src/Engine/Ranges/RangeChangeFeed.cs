@@ -31,6 +31,7 @@ public sealed class RangeChangeFeed
     private readonly ProposalQueue _proposals;
     private readonly RangeReplica _replica;
     private readonly TimeProvider _time;
+    private readonly ChangeWalks _walks;
 
     // The replica's gate guards the following fields. A reader that finds no changes joins the watchers before it
     // leaves the gate, so it misses none.
@@ -47,6 +48,7 @@ public sealed class RangeChangeFeed
     {
         _leadership = leadership;
         _proposals = proposals;
+        _walks = new(leadership);
         _replica = leadership.Replica;
         _time = leadership.Options.Time;
         _protections = new ChangeProtections(_time);
@@ -126,14 +128,14 @@ public sealed class RangeChangeFeed
 
             try
             {
-                if (!isRemembered && await WalkAsync(interval, selection) is { } failure)
+                if (!isRemembered && await _walks.SelectAsync(interval, selection, cancellationToken) is { } failure)
                     return RangeChangesResult.Failed(failure);
                 if (watcher is null || HasResult(selection, request))
                 {
                     var changes = selection.ToList();
                     return
                         (
-                            await FindPreviousAsync(changes, selection.After)
+                            await _walks.FindPreviousAsync(changes, selection.After)
                             ?? await _leadership.ConfirmReadAsync(selection.UpTo)
                         )
                             is { } unconfirmed
@@ -172,6 +174,7 @@ public sealed class RangeChangeFeed
         {
             var now = _time.GetTimestamp();
             overdue = _watchers.TakeOverdue(now);
+            _walks.Tick();
             if (
                 _watchers.Count > 0
                 && _leadership.Refusal is null
@@ -225,8 +228,8 @@ public sealed class RangeChangeFeed
             return refused;
         if (request.MaxChanges < 1 || request.MaxBytes < 1)
             return RangeFailures.Invalid("maxChanges and maxBytes must be at least 1");
-        if (!_replica.Store.CanReadAt(after))
-            return Compacted(after);
+        if (_walks.CheckReadable(after) is { } compacted)
+            return compacted;
         var ahead = request.AtLeast == Timestamp.Max ? after : Timestamp.Later(after, request.AtLeast);
         if (!_replica.Clock.TryReceive(ahead))
             return RangeFailures.Invalid($"{ahead} is too far ahead of this node's clock");
@@ -272,44 +275,6 @@ public sealed class RangeChangeFeed
         }
     }
 
-    /// <summary>With runs, the version before a change may be in another layer.</summary>
-    private ValueTask<Failure?> FindPreviousAsync(List<MvccChange> changes, Timestamp after)
-    {
-        if (changes.Count == 0 || !_replica.HasRuns)
-            return default;
-        lock (_replica.Gate)
-            return (_leadership.Refusal ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after))) is { } refused
-                ? new(refused)
-                : new(_replica.ReadAsync(_replica.Store.OpenView(), view => view.FindPrevious(changes)));
-    }
-
-    private async ValueTask<Failure?> WalkAsync(ChangeInterval interval, ChangeSelection selection)
-    {
-        if (selection.After >= selection.UpTo)
-            return null;
-        ChangeCursor? cursor = ChangeCursor.AtStart(interval.Start);
-        for (var slices = 1; cursor is { } at; slices++)
-        {
-            ValueTask<Failure?> walking;
-            lock (_replica.Gate)
-            {
-                if (_leadership.Refusal is { } refusal)
-                    return refusal;
-                if (!_replica.Store.CanReadAt(selection.After))
-                    return Compacted(selection.After);
-                walking = _replica.WalkAsync(versions => cursor = versions.Changes(at, interval.End, selection));
-            }
-
-            if (await walking is { } unread)
-                return unread;
-
-            if (slices % SnapshotReading.SlicesPerTurn == 0)
-                await Task.Yield();
-        }
-
-        return null;
-    }
-
     /// <summary>All requests that need the next expiries share this walk, so none depends on another.</summary>
     private async ValueTask FillExpiriesAsync()
     {
@@ -321,7 +286,7 @@ public sealed class RangeChangeFeed
             {
                 if (_leadership.Refusal is not null)
                     return;
-                walking = _replica.WalkAsync(versions => isMore = versions.FillExpiries());
+                walking = _replica.WalkAsync(versions => isMore = versions.FillExpiries(), isLong: true);
             }
 
             if (await walking is not null || !isMore)
@@ -351,16 +316,6 @@ public sealed class RangeChangeFeed
             IsExpiry = change.IsExpiry,
         };
     }
-
-    private Failure Compacted(Timestamp after) =>
-        Failure.NotApplied(
-            ErrorCode.CursorCompacted,
-            $"changes after {after} may have been removed (the GC threshold is {_replica.Store.GcThreshold}); "
-                + "read the keyspace again"
-        ) with
-        {
-            GcThreshold = _replica.Store.GcThreshold,
-        };
 
     private Failure TooManyWatchers() =>
         RangeFailures.TryAgain(

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
@@ -41,6 +42,8 @@ public sealed partial class RangeLeader
     {
         if (key.IsEmpty || !Descriptor.Contains(key.Span) || key.Span.SequenceEqual(Descriptor.Start))
             return RangeFailures.Invalid("the key is not inside the range");
+        if (await CheckRunsAsync(key.ToArray()) is { } damaged)
+            return damaged;
         Proposal split;
         try
         {
@@ -91,6 +94,18 @@ public sealed partial class RangeLeader
         await Task.WhenAny(split.Task, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
         if (split.Task.IsCompleted)
             await log.ConfirmAsync();
+    }
+
+    private Task<Failure?> CheckRunsAsync(byte[] key)
+    {
+        lock (_replica.Gate)
+            return _replica.HasRuns
+                ? _replica.ReadAsync(
+                    _replica.Store.OpenView(),
+                    view => RunSplitting.Check(view.Layers, key),
+                    isLong: true
+                )
+                : Task.FromResult<Failure?>(null);
     }
 
     /// <returns>Null if a transaction is still prepared, or after a failure.</returns>

@@ -190,7 +190,9 @@ public sealed partial class RangeLeader
 
     /// <inheritdoc/>
     public ValueTask<TransactResult> TransactAsync(RangeTransact request) =>
-        _leadership.WithRoomAsync(request, _transactions.TransactAsync);
+        request is { Request.Writes.Count: > 0 }
+            ? _leadership.WithRoomAsync(request, _transactions.TransactAsync)
+            : _transactions.TransactAsync(request);
 
     /// <inheritdoc/>
     public ValueTask<RangeDecision> DecideAsync(RangeDecide request) => Decisions.DecideAsync(request);

@@ -157,9 +157,16 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
         return null;
     }
 
-    /// <summary>The keys that an evaluation reads.</summary>
-    public static IEnumerable<LayerQuery> KeysRead(TransactRequest transaction) =>
+    /// <summary>What an evaluation at or after a timestamp reads.</summary>
+    public IEnumerable<LayerQuery> Queries(TransactRequest transaction, Timestamp at) =>
         [
+            .. transaction
+                .Reads.Where(read => read.IsScan)
+                .Select(read => new LayerQuery(QueryKind.Scan, Clip(read.Start), at, WithValues: true)
+                {
+                    End = ClipEnd(read.End)?.ToArray(),
+                    Limit = read.Limit,
+                }),
             .. transaction.Checks.Select(check => LayerQuery.Newest(check.Key, NeedsValue(check))),
             .. transaction
                 .Reads.Where(read => !read.IsScan)

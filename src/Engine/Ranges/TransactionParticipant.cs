@@ -115,7 +115,7 @@ internal sealed class TransactionParticipant(
 
         return leadership.RunAsync(
             timeout => Transact(request, timeout),
-            () => TransactEvaluation.KeysRead(request.Request)
+            () => _evaluation.Queries(request.Request, _replica.Clock.Last)
         );
     }
 
@@ -458,11 +458,13 @@ internal sealed class TransactionParticipant(
             }
             catch (FetchNeededException needed)
             {
-                var reads = TransactEvaluation
-                    .KeysRead(request.Request)
+                var reads = _evaluation
+                    .Queries(request.Request, _replica.Clock.Last)
                     .Select(read => read with { UpTo = done.Version.Previous });
-                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is not null)
-                    return bare;
+                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is { } unread)
+                    return TransactResult.Failed(
+                        WithTransaction(Failure.Unknown(ErrorCode.OutcomeUnknown, unread.Detail), request.Transaction)
+                    );
             }
         }
     }

@@ -192,4 +192,7 @@ public static class StoredValue
             throw new InvalidDataException("the media type of a stored value is truncated");
         return (Encoding.ASCII.GetString(span.Slice(2, length)), stored[(2 + length)..]);
     }
+
+    /// <summary>All but the user's bytes.</summary>
+    internal static ReadOnlyMemory<byte> HeadOf(ReadOnlyMemory<byte> stored) => stored[..^Read(stored).Value.Length];
 }

@@ -239,6 +239,9 @@ public sealed partial class ReplicaAcceptor
                 Recovery = _recovery,
             };
         var (isPaused, isDamaged) = (IsPaused, Replica.HasDamagedRun);
+        if (Replica.IsBeingRepaired && !isDamaged)
+            _snapshots.GiveUp(); // a merge or a split has removed the file
+
         return Answer(AppendOutcome.Accepted) with
         {
             DurableLsn = ReplicationFaults.AckLastLsn ? log.LastLsn : verified,
@@ -249,7 +252,10 @@ public sealed partial class ReplicaAcceptor
                     : null
                 ),
             RepairFrom = isDamaged ? log.CheckpointLsn : null,
-            Memory = isPaused ? MemoryLevel.Exhausted : Replica.Options.Memory.Level,
+            Memory =
+                isPaused && (Replica.LacksRoom || !Replica.Options.Memory.IsFlushHelping)
+                    ? MemoryLevel.Exhausted
+                    : Replica.Options.Memory.Level,
         };
     }
 

@@ -114,8 +114,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// Whether it leaves committed records in its log, because its node has no memory for them. It still appends,
     /// acknowledges and votes, which need only the disk.
     /// </summary>
-    public bool IsPaused =>
-        Replica.LacksRoom || (MustPause && !Replica.Options.Memory.IsFlushBehind && Applier.HasUnapplied);
+    public bool IsPaused => Replica.LacksRoom || (MustPause && Applier.HasUnapplied);
 
     private bool MustPause =>
         Replica.Options.Memory.CountedLevel == MemoryLevel.Exhausted && Replica.Range != RangeId.Meta;
@@ -277,21 +276,22 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <exception cref="InvalidDataException">
     /// A committed record cannot be understood, or is not in the log. The range must stop.
     /// </exception>
-    public void ApplyCommitted() => Apply(mayPause: true);
+    public void ApplyCommitted() => Apply(mayPause: true, helpsFlushes: false);
 
-    private void Apply(bool mayPause)
+    private void Apply(bool mayPause, bool helpsFlushes)
     {
-        while (!(mayPause && MustPause))
+        while (true)
         {
+            if (helpsFlushes && Replica.Options.Memory.IsFlushBehind && Applier.HasUnapplied)
+                Replica.Options.Runs?.AwaitRoom();
+            else if (mayPause && MustPause)
+                return;
             lock (_turn)
             {
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 if (Applier.ApplySome())
                     return;
             }
-
-            if (!mayPause)
-                Replica.Options.Runs?.AwaitRoom();
 
             // A backlog must not need more memory than its records took when they were new.
             var isCollecting = Replica.Options.Memory.Level >= MemoryLevel.Full && Replica.HasGarbage;
@@ -308,7 +308,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     public void Load()
     {
         Replica.Load();
-        ApplyCommitted();
+        Apply(mayPause: true, helpsFlushes: true);
     }
 
     /// <summary>
@@ -322,7 +322,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
             Applier.Commit(upTo);
         }
 
-        Apply(mayPause: false);
+        Apply(mayPause: false, helpsFlushes: true);
     }
 
     /// <summary>Answers like a promise without promising, for a deliberate error.</summary>

@@ -12,6 +12,7 @@ internal sealed partial class ReplicatedLog
 {
     /// <summary>After so many unanswered blocks in a row the transfer pauses. The next attempt continues it.</summary>
     private const int MaxSilentBlocks = 3;
+    private const int MaxFailedBlocksOfRuns = 20;
 
     /// <summary>Shorter pauses are added up.</summary>
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
@@ -87,6 +88,11 @@ internal sealed partial class ReplicatedLog
             );
             switch (answer?.Outcome)
             {
+                // With runs there is a new checkpoint every few seconds, so the next attempt would begin again.
+                case null
+                or AppendOutcome.Unable when checkpoint.HasRuns && index > 0 && ++silent < MaxFailedBlocksOfRuns:
+                    await Task.Delay(_options.RetryPause, _time);
+                    break;
                 case null when ++silent < MaxSilentBlocks:
                     break;
                 case null:

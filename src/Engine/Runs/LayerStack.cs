@@ -15,6 +15,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     private RunHold _hold = directory.Hold(manifest.Runs);
     private (Layers? Layers, Timestamp Threshold) _sampled;
     private int _replacements = directory.NamesMoreThan(manifest) ? 1 : 0;
+    private double _liveShare = 1;
     private bool _isDisposed;
 
     /// <summary>May be read without the gate, but only the gate keeps its files.</summary>
@@ -89,13 +90,16 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
 
     public void EndMerge(Layers inputs) => _merging.ExceptWith(inputs.Runs);
 
-    /// <summary>Whether a merge of all runs pays. Blocks: call it without the gate, and one at a time.</summary>
+    /// <summary>
+    /// Whether a merge of all runs pays, and fits. Blocks: call it without the gate, and one at a time.
+    /// </summary>
     public bool HasMuchGarbage(StoreView view, Timestamp threshold)
     {
         if (_sampled == (view.Layers, threshold) || threshold < view.Layers.Summary.Oldest || IsDamaged)
             return false;
-        if (VersionSamples.FindGarbageThreshold(view, threshold) is not null)
-            return true;
+        _liveShare = VersionSamples.FindLiveShare(view, threshold) ?? 1;
+        if (_liveShare < 1)
+            return directory.HasRoom((long)(_liveShare * view.Layers.Runs.Sum(run => run.Bytes)));
         _sampled = (view.Layers, threshold);
         return false;
     }
@@ -117,7 +121,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
             .Oldest;
         var merge = new RunMerge(this, inputs, oldest < oldestInTable ? oldest : oldestInTable)
         {
-            IsForGarbage = isForGarbage,
+            LiveShare = isForGarbage ? _liveShare : 1,
         };
         _merging.UnionWith(inputs.Runs);
         return merge;

@@ -17,7 +17,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
 
     private readonly Lock _relieving = new();
     private ImmutableList<IRunOwner> _owners = [];
-    private bool _hasLastSucceeded = true;
+
     private long _serial;
     private long _writtenBytes;
 
@@ -29,7 +29,16 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
 
     public OpenFiles OpenFiles { get; } = new();
 
-    public FetchQueue Fetches { get; } = new(schedule);
+    /// <summary>For the reads of requests.</summary>
+    public FetchQueue Fetches { get; } = new(schedule, maxRunning: 16);
+
+    /// <summary>For feeds, backups and snapshots, which read much and must not delay requests.</summary>
+    public FetchQueue Walks { get; } = new(schedule, maxRunning: 4);
+
+    public bool HasLastFlushSucceeded { get; private set; } = true;
+
+    /// <summary>Runs work that keeps a thread of the host waiting, so that the host can start another.</summary>
+    public Action<Action> Blocking { get; init; } = work => work();
 
     /// <summary>Told once of each damaged file.</summary>
     public Action<WalCorruptionException>? FoundDamage { get; init; }
@@ -83,7 +92,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     public void AwaitRoom()
     {
         if (memory.IsFlushBehind)
-            RelieveWhile(() => memory.IsFlushBehind);
+            Blocking(() => RelieveWhile(() => memory.IsFlushBehind));
     }
 
     /// <summary>
@@ -181,9 +190,9 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
                     return;
                 }
 
-                memory.IsFlushHelping |= failed is [] && _hasLastSucceeded;
-                _hasLastSucceeded = TryFlush(owner);
-                if (_hasLastSucceeded)
+                memory.IsFlushHelping |= failed is [] && HasLastFlushSucceeded;
+                HasLastFlushSucceeded = TryFlush(owner);
+                if (HasLastFlushSucceeded)
                     continue;
                 failed.Add(owner);
                 Try(owner.RunFiles!.Sweep);
@@ -236,7 +245,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         {
             return false; // the replica has left memory, or waits for its repair
         }
-        catch (Exception exception) when (exception is IOException or WalBrokenException)
+        catch (Exception exception) when (exception is IOException or WalBrokenException or OutOfMemoryException)
         {
             Failed?.Invoke(exception);
             return false;

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Runs;
 internal sealed partial class VersionStore
 {
     /// <summary>One fetch confirms so many, also future ones. Otherwise a feed would chase the clock.</summary>
-    private const int ExpiriesPerFetch = 256;
+    private const int ExpiriesPerFetch = 2048;
 
     public bool HasExpiringVersions => Table.HasExpiringVersions || Stack?.Layers.Summary.FirstExpiry < Timestamp.Max;
 

@@ -16,8 +16,9 @@ internal sealed partial class VersionStore
     /// </summary>
     public FetchScope Using(FetchedAnswers? fetched)
     {
+        var scope = new FetchScope(this, _fetched);
         _fetched = fetched;
-        return new(this);
+        return scope;
     }
 
     /// <summary>Returns the live version of a key; null if there is none.</summary>
@@ -48,11 +49,13 @@ internal sealed partial class VersionStore
         return Find(key, after, upTo).Timestamp > after;
     }
 
-    /// <summary>Returns the versions of a key in a time interval, newest first.</summary>
+    /// <summary>
+    /// Returns the versions of a key in a time interval, newest first. Of a value there may be only its origin.
+    /// </summary>
     public List<MvccVersion> ChangesOf(ReadOnlyMemory<byte> key, Timestamp after, Timestamp upTo, int limit)
     {
         if (Stack?.Layers.Summary.Newest > after && HasChanged(key, after, upTo))
-            return Between(key.ToArray(), [.. key.Span, 0], after, upTo, limit, withValues: true)
+            return Between(key.ToArray(), [.. key.Span, 0], after, upTo, limit, withOrigins: true)
                 .ConvertAll(row => row.Version);
         var versions = new List<MvccVersion>();
         Table.ChangesOf(key.Span, after, upTo, limit, versions);
@@ -66,28 +69,26 @@ internal sealed partial class VersionStore
         Timestamp after,
         Timestamp upTo,
         int limit,
-        bool withValues = false
+        bool withOrigins = false
     )
     {
-        var rows = new TableWalks(Table).Between(start, end, after, upTo, limit, withValues);
+        var rows = new TableWalks(Table).Between(start, end, after, upTo, limit, withOrigins);
         if (!(Stack?.Layers.Summary.Newest > after))
             return rows;
         var lower = Need(
-            new(QueryKind.Between, start, upTo, withValues)
+            new(QueryKind.Between, start, upTo, withOrigins)
             {
                 End = end,
                 After = after,
                 Limit = limit,
             }
         );
-        return new TableWalks(MvccStore.Of(rows.Concat(lower.Rows))).Between(
-            start,
-            end,
-            after,
-            upTo,
-            limit,
-            withValues
-        );
+        rows.AddRange(lower.Rows);
+        rows.Sort(Compare);
+        return [.. rows.Where((row, index) => index == 0 || Compare(rows[index - 1], row) != 0).Take(limit)];
+
+        static int Compare(MvccRow left, MvccRow right) =>
+            BlockEntry.Compare(left.Key.Span, left.Version.Timestamp, right.Key.Span, right.Version.Timestamp);
     }
 
     /// <summary>Scans in ascending order. The timestamp must not fall between the attempts of a request.</summary>
@@ -148,8 +149,8 @@ internal sealed partial class VersionStore
     private void ThrowIfCollected(Timestamp at) => Table.ThrowIfCollected(at);
 
     /// <summary>See <see cref="Using"/>.</summary>
-    internal readonly ref struct FetchScope(VersionStore store)
+    internal readonly ref struct FetchScope(VersionStore store, FetchedAnswers? outer)
     {
-        public void Dispose() => store._fetched = null;
+        public void Dispose() => store._fetched = outer;
     }
 }

@@ -59,7 +59,7 @@ internal sealed partial class VersionStore : IDisposable
     }
 
     /// <summary>Only with layers.</summary>
-    public StoreView OpenView(bool withTable = true) => new(Stack!.Layers, withTable ? Table : null, GcThreshold);
+    public StoreView OpenView() => new(Stack!.Layers, Table, GcThreshold);
 
     /// <summary>About how many bytes a copy of the versions from a key on has.</summary>
     public long MeasureFrom(byte[] key) =>

@@ -16,9 +16,12 @@ public sealed partial class RangeReplica
     /// <summary>Bytes of large records that a leader has proposed and not applied. Guarded by the gate.</summary>
     internal long ProposedBytes { get; set; }
 
-    /// <summary>Whether the checkpoint has its versions in itself, and they do not fit.</summary>
+    /// <summary>Whether the checkpoint has its versions in itself, and they fit the disk but not the memory.</summary>
     private bool LoadsIntoRuns =>
-        _unloaded is { HasRuns: false } && !_account.HasReservation && ShouldBypassMemory(Log.CheckpointBytes);
+        _unloaded is { HasRuns: false }
+        && !_account.HasReservation
+        && ShouldBypassMemory(Log.CheckpointBytes)
+        && RunFiles!.HasRoom(Log.CheckpointBytes);
 
     /// <summary>
     /// Reserves room for <see cref="Load"/>, by the size of the checkpoint. The log behind it counts as it is applied:
@@ -27,9 +30,10 @@ public sealed partial class RangeReplica
     /// <returns>Why there is no room now; null if there is, or the state is loaded.</returns>
     public string? ReserveLoad()
     {
+        var isReserving = _unloaded is not null && !LoadsIntoRuns;
         lock (Gate)
         {
-            _lacksRoom = _unloaded is not null && !LoadsIntoRuns && !_account.TryReserve(Log.CheckpointBytes);
+            _lacksRoom = isReserving && _unloaded is not null && !_account.TryReserve(Log.CheckpointBytes);
             return _lacksRoom ? Options.Memory.DescribeNoRoom(Log.CheckpointBytes) : null;
         }
     }

@@ -14,10 +14,10 @@ public sealed partial class RangeReplica
     /// Call it with the gate, and await it without.
     /// </summary>
     /// <returns>Why the versions could not be read; null if they were.</returns>
-    internal ValueTask<Failure?> WalkAsync(Action<IVersionWalks> walk)
+    internal ValueTask<Failure?> WalkAsync(Action<IVersionWalks> walk, bool isLong = false)
     {
         if (Store.HasLayers)
-            return new(ReadAsync(Store.OpenView(), walk));
+            return new(ReadAsync(Store.OpenView(), walk, isLong));
         walk(new TableWalks(Store.Table));
         return default;
     }
@@ -46,15 +46,15 @@ public sealed partial class RangeReplica
         {
             if (_state.Store.Stack?.Generation is not { } generation)
                 return null;
-            fetching = ReadAsync(Store.OpenView(withTable: false), view => into.Fetch(view, generation, queries));
+            fetching = ReadAsync(Store.OpenView(), view => into.Fetch(view, generation, queries));
         }
 
         return await fetching;
     }
 
     /// <summary>Reads a view on a thread that may wait, and closes it.</summary>
-    internal Task<Failure?> ReadAsync(StoreView view, Action<StoreView> read) =>
-        Options.Runs!.Fetches.RunAsync(() =>
+    internal Task<Failure?> ReadAsync(StoreView view, Action<StoreView> read, bool isLong = false) =>
+        (isLong ? Options.Runs!.Walks : Options.Runs!.Fetches).RunAsync(() =>
         {
             try
             {

@@ -587,9 +587,23 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         using var all = RunFiles?.Hold(runs: null);
         using var checkpoint = Log.OpenNewestCheckpoint();
         var copy = (RangeReplica)MemberwiseClone();
-        (copy._state, copy._unloaded) = (ReadState(checkpoint), null);
+        (copy._state, copy._unloaded) = (
+            checkpoint is { HasRuns: false } && ShouldBypassMemory(checkpoint.BlockBytes)
+                ? RangeState.ReadIntoRuns(checkpoint, Options.Capacity, RunFiles!)
+                : ReadState(checkpoint),
+            null
+        );
         foreach (var record in Log.ReplayFrom((checkpoint?.Lsn ?? Lsn.Zero).Next))
+        {
             copy._state.Apply(record);
+            var store = copy.Store;
+            if (!ShouldBypassMemory(store.FlushableBytes))
+                continue;
+            store.Freeze(RunFiles!, mayCollect: false);
+            using var flush = store.Stack!.BeginFlush(store.Table.Oldest);
+            flush?.Run(progress: null);
+        }
+
         return copy;
     }
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Gives up eventual replicas with a damaged run, after their <see cref="Salvage"/>. <see cref="EventualReplacement"/>
-/// does the rest.
+/// Sets eventual replicas with a damaged run aside, after their <see cref="Salvage"/>.
+/// <see cref="EventualReplacement"/> does the rest.
 /// </summary>
 internal sealed class DamagedPartitions(
     EventualHost host,
@@ -16,6 +16,7 @@ internal sealed class DamagedPartitions(
     EventualTransport transport,
     EventualOptions options,
     StorageOptions storage,
+    NodeStorage files,
     TimeProvider time,
     ILogger<DamagedPartitions> logger
 ) : BackgroundLoop(time, logger)
@@ -32,7 +33,10 @@ internal sealed class DamagedPartitions(
                 && await new Salvage(replica, transport, partition.Configuration, options).RunAsync(stopping)
                 && slot.Replica == replica
             )
-                slot.Break(replica, "it has a damaged run, and another replica has its states");
+            {
+                NodeStorageLog.DamagedSetAside(Logger, slot.Range, files.AsidePathOf(slot.Range, replica.Id));
+                await host.SetAsideAsync(slot.Range, replica.Id);
+            }
         }
     }
 }

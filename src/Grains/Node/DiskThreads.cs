@@ -61,6 +61,20 @@ internal sealed class DiskThreads : IDisposable
     public static void Schedule(Action work) =>
         ThreadPool.UnsafeQueueUserWorkItem(static work => work(), work, preferLocal: false);
 
+    /// <summary>Runs work that waits for the disk.</summary>
+    public void Run(Action work)
+    {
+        Enter();
+        try
+        {
+            work();
+        }
+        finally
+        {
+            Leave();
+        }
+    }
+
     public void Leave() => Interlocked.Decrement(ref _waiting);
 
     public void Dispose() => _timer.Dispose();

@@ -58,6 +58,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             Use = options.RunUse,
             FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
             Failed = TellRunFailure,
+            Blocking = DiskThreads.OfProcess.Run,
         };
     }
 

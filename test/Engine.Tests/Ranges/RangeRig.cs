@@ -3,6 +3,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Tests.Runs;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -67,6 +68,11 @@ internal sealed class RangeRig
             {
                 Capacity = capacity ?? RangeCapacity.Default,
                 Memory = new MemoryGuard("node1", long.MaxValue),
+                Runs = new(MemoryGuard.Unlimited, _flushes.Enqueue)
+                {
+                    Sizes = DiskReplica.Sizes,
+                    Cache = { FixedCapacity = 0 },
+                },
             },
             disk,
             Clock

@@ -23,7 +23,7 @@ public sealed class RunStorageTests
         var manifest = new RunManifest(new(4), [new([writer.Finish()])]).Encode();
 
         Assert.Equal(
-            "AD2A4CDFC40265A44DDE783E30ED5748",
+            "8F662DF01F253A57F794F75085162944",
             Convert.ToHexString(System.IO.Hashing.XxHash128.Hash([.. bytes, .. manifest]))
         );
     }

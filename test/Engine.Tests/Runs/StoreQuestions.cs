@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using Xunit;
@@ -43,8 +44,8 @@ internal sealed class StoreQuestions
             .. _replica.Decide(store => Pages(new(_start, _end, _at, _limit, 1000), store.Scan)),
             "between",
             .. _replica
-                .Decide(store => store.Between(_start, _end, _after, _at, _limit, withValues: true))
-                .Select(Show),
+                .Decide(store => store.Between(_start, _end, _after, _at, _limit, withOrigins: true))
+                .Select(row => Show(row with { Version = HeadOf(row.Version) })),
             "exports",
             .. Export(changesOnly: false),
             .. Export(changesOnly: true),
@@ -65,6 +66,12 @@ internal sealed class StoreQuestions
     private static string ShowChange(MvccChange change) =>
         $"{Show(new(change.Key, change.Version))} after {change.Previous.Value}";
 
+    private static MvccVersion HeadOf(MvccVersion version) =>
+        version with
+        {
+            Value = StoredValue.HeadOf(version.Value),
+        };
+
     private byte[] AnyKey() => DiskReplica.Bytes(KeyOf(_random));
 
     private IEnumerable<string> OfKey(byte[] key)
@@ -76,7 +83,7 @@ internal sealed class StoreQuestions
                 {
                     Value = default,
                 },
-                .. store.ChangesOf(key, _after, _at, _limit),
+                .. store.ChangesOf(key, _after, _at, _limit).Select(HeadOf),
             ]
         );
         _replica.Replica.Walk(
@@ -112,6 +119,13 @@ internal sealed class StoreQuestions
             {
                 var selection = NewSelection();
                 Assert.Null(all.Changes(ChangeCursor.AtStart(_start), _end, selection));
+                if (all is StoreView view)
+                {
+                    var heads = selection.ToList();
+                    selection.Clear();
+                    view.Select(heads, selection);
+                }
+
                 var changes = selection.ToList();
                 (all as StoreView)?.FindPrevious(changes);
                 return changes.ConvertAll(ShowChange);

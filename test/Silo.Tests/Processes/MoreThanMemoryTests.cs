@@ -91,6 +91,8 @@ public sealed class MoreThanMemoryTests : MemoryTestBase
 
         await ReadAllAsync(written);
         await KillAsync();
+        foreach (var aside in Directory.GetDirectories(DataDirectory, "*.aside-*", SearchOption.AllDirectories))
+            Directory.Delete(aside, recursive: true);
         Assert.True(WalTool.Verify(DataDirectory, report) == 0, report.ToString());
     }
 
@@ -173,12 +175,12 @@ public sealed class MoreThanMemoryTests : MemoryTestBase
             );
             foreach (var item in page.RootElement.GetProperty("items").EnumerateArray())
                 Assert.True(
-                    item.GetProperty("valueBase64")
+                    item.GetProperty("value64")
                         .GetBytesFromBase64()
                         .SequenceEqual(ValueOf(left.Dequeue().Number, ValueBytes))
                 );
             query =
-                page.RootElement.TryGetProperty("next", out var next) && next.GetString() is { } cursor
+                page.RootElement.TryGetProperty("cursor", out var next) && next.GetString() is { } cursor
                     ? $"&cursor={cursor}"
                     : null;
         }

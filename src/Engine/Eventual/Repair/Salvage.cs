@@ -14,61 +14,73 @@ internal sealed class Salvage(
     EventualOptions options
 )
 {
-    /// <returns>Whether the replica may be replaced now.</returns>
+    /// <returns>Whether the replica may be replaced now. It then takes no more writes.</returns>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
         foreach (var member in configuration.Members.Where(member => member.Id != replica.Id))
         {
-            if (await TryGiveAllAsync(member, cancellationToken))
+            if (!await TryGiveAsync(member, replica.Standing.Epoch, []))
+                continue;
+            var isGiven = false;
+            try
+            {
+                isGiven = await replica.SealAsync(isSealed: true) && await TryGiveAllAsync(member, cancellationToken);
+            }
+            finally
+            {
+                await replica.SealAsync(isGiven);
+            }
+
+            if (isGiven)
                 return true;
         }
 
         return false;
     }
 
+    /// <summary>A leaf that is unreadable here must be readable there.</summary>
     private async Task<bool> TryGiveAllAsync(ReplicaDescriptor member, CancellationToken cancellationToken)
     {
-        if (!await TryGiveAsync(member, replica.Standing.Epoch, []))
-            return false;
-        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+        using var found = replica.ReadAround().GetEnumerator();
+        while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (!replica.IsLeafEmpty(leaf) && !await TryGiveLeafAsync(member, leaf))
-                return false;
-        }
+            var epoch = replica.Standing.Epoch;
+            var (states, unreadable) = await replica.FetchAsync(() => NextPage(found));
+            foreach (var leaf in unreadable)
+            {
+                var request = new LeafRequest(member.Id, configuration.Version, leaf, null, int.MaxValue);
+                if (
+                    await transport.GetLeafAsync(replica.Partition, member, request)
+                    is not { Outcome: EventualOutcome.Done }
+                )
+                    return false;
+            }
 
-        return await TryGiveAsync(member, replica.Standing.Epoch, []);
+            if (!await TryGiveAsync(member, epoch, [.. states]))
+                return false;
+            if (states is [])
+                return true;
+        }
     }
 
-    /// <summary>A leaf that is unreadable here must be readable there.</summary>
-    private async Task<bool> TryGiveLeafAsync(ReplicaDescriptor member, int leaf)
+    private (List<KeyState> States, List<int> Unreadable) NextPage(IEnumerator<(int Leaf, KeyState? State)> found)
     {
-        var request = new LeafRequest(replica.Id, configuration.Version, leaf, null, int.MaxValue);
-        var own = await replica.FetchAsync(() => replica.GetLeaf(request));
-        var outcome = own.Outcome;
-        for (
-            var keys = Array.ConvertAll(own.Keys, entry => entry.Key);
-            keys is not [] && outcome == EventualOutcome.Done;
-
-        )
+        var (states, unreadable) = (new List<KeyState>(), new List<int>());
+        for (var bytes = 0; bytes < options.MaxBatchBytes && found.MoveNext(); )
         {
-            var states = await replica.FetchAsync(() =>
-                replica.GetStates(new(replica.Id, configuration.Version, keys, options.MaxBatchBytes))
-            );
-            (outcome, keys) = (states.Outcome, keys[states.Items.Length..]);
-            if (
-                states.Items is not []
-                && !await TryGiveAsync(member, states.Epoch, Array.FindAll(states.Items, item => !item.State.IsEmpty))
-            )
-                return false;
+            if (found.Current.State is { } state)
+            {
+                states.Add(state);
+                bytes += state.Key.Length + state.State.Length;
+            }
+            else
+            {
+                unreadable.Add(found.Current.Leaf);
+            }
         }
 
-        return outcome == EventualOutcome.Done
-            || (
-                outcome == EventualOutcome.Unable
-                && await transport.GetLeafAsync(replica.Partition, member, request with { Replica = member.Id })
-                    is { Outcome: EventualOutcome.Done }
-            );
+        return (states, unreadable);
     }
 
     /// <summary>A damaged member says so in its detail. So two of them never rely on each other.</summary>

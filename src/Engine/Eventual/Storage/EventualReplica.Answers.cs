@@ -448,6 +448,8 @@ public sealed partial class EventualReplica
             return Failed(Failure.NotApplied(ErrorCode.RangeMoved, "the partition has a newer configuration"));
         if (!batch.Standing.IsJoined)
             return Failed(Failure.NotApplied(ErrorCode.Unavailable, "the replica is joining the partition"));
+        if (_isSealed)
+            return Failed(Failure.NotApplied(ErrorCode.Unavailable, "the replica is damaged, and is being replaced"));
         var current = batch.Current(write.Key);
         if (idempotency is not null && !EventualFaults.ForgetRequests && FindRequest(batch, idempotency) is { } known)
         {
@@ -566,6 +568,8 @@ public sealed partial class EventualReplica
             return Answer(outcome, BrokenReason ?? "");
         if (!standing.IsJoined)
             return Answer(EventualOutcome.Joining, "the replica is joining the partition");
+        if (_isSealed)
+            return Answer(EventualOutcome.Unable, LayerStack.DamagedDetail);
         if (request.Epoch < standing.Floor && !EventualFaults.IgnoreEpoch)
             return Answer(EventualOutcome.OldEpoch, $"states of epoch {request.Epoch} are not taken any more");
         foreach (var (key, state) in items)

@@ -13,6 +13,7 @@ public sealed partial class EventualReplica : IRunOwner
     // Held while a table is frozen or flushed, and during a checkpoint. Taken before the gate.
     private readonly Lock _flushing = new();
     private volatile CheckpointPace? _pace;
+    private volatile bool _isSealed;
 
     RunDirectory? IRunOwner.RunFiles => _runFiles;
 
@@ -66,10 +67,31 @@ public sealed partial class EventualReplica : IRunOwner
     internal ValueTask<bool> LacksWhatGoesAsync(EventualWrite write) =>
         write.Context.IsEmpty ? new(false) : FetchAsync(() => LacksWhatGoes(write));
 
-    internal bool IsLeafEmpty(int leaf)
+    /// <summary>Stops or resumes taking states. It ends after all that were taken before.</summary>
+    internal Task<bool> SealAsync(bool isSealed)
     {
-        lock (_gate)
-            return _store.Tree.HashOf(MerkleTree.Levels - 1, leaf) == 0;
+        _isSealed = isSealed;
+        return ChangeAsync(standing => standing);
+    }
+
+    /// <summary>
+    /// All states that can still be read, and for each damaged place its leaf without a state. Blocks.
+    /// </summary>
+    internal IEnumerable<(int Leaf, KeyState? State)> ReadAround()
+    {
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+        {
+            var (keys, areAll) = _store.ReadableKeys(leaf);
+            foreach (var key in keys)
+            {
+                areAll &= _store.TryFind(key, out var stored);
+                if (stored is not null)
+                    yield return (leaf, new(key, stored.Encoded));
+            }
+
+            if (!areAll)
+                yield return (leaf, null);
+        }
     }
 
     private static bool IsUnreadable(Exception exception) =>

@@ -455,16 +455,21 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         MakeRoom();
     }
 
+    /// <summary>Refuses to load more if flushes fail. Where there are none, the host has asked for room.</summary>
     private void MakeRoom()
     {
         lock (_gate)
             CountMemory();
+        var memory = Options.Memory;
         Options.Runs?.AwaitRoom();
+        if (memory.Level == MemoryLevel.Exhausted && Options.Runs is { HasLastFlushSucceeded: false })
+            throw new IOException(memory.DescribeNoRoom(_account.Bytes));
     }
 
     private void Replay(byte[] key, byte[]? state, Lsn lsn)
     {
-        var before = _store.Find(key);
+        // A damaged block must not cost all other keys. The tree is inexact then, and the replica is replaced anyway.
+        _store.TryFind(key, out var before);
         lock (_gate)
             _store.Set(key, before, state, lsn);
     }
@@ -482,13 +487,16 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 Replay(key.ToArray(), reader.Rest.ToArray(), record.Lsn);
                 break;
             case EventualRecordType.Conflict:
-                _conflicts.Add(record.Lsn, record.Payload.ToArray());
+                lock (_gate)
+                    _conflicts.Add(record.Lsn, record.Payload.ToArray());
                 break;
             case EventualRecordType.Request:
-                _requests.Add(RequestResultCodec.Decode(record.Payload), record.Timestamp);
+                lock (_gate)
+                    _requests.Add(RequestResultCodec.Decode(record.Payload), record.Timestamp);
                 break;
             case EventualRecordType.Dismiss:
-                _conflicts.Dismiss(record.Lsn, reader.Sized(), reader.Dot());
+                lock (_gate)
+                    _conflicts.Dismiss(record.Lsn, reader.Sized(), reader.Dot());
                 break;
             case EventualRecordType.Forget:
                 for (var left = reader.Count(leastBytesEach: 1); left > 0; left--)

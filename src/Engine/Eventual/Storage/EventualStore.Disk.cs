@@ -1,5 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using KeyedState = System.Collections.Generic.KeyValuePair<
     System.ReadOnlyMemory<byte>,
@@ -98,7 +99,8 @@ internal sealed partial class EventualStore
     {
         if (_frozen is not { } frozen)
             return;
-        using var writer = new RunWriter(Stack!.Layers.Directory);
+        Stack!.Layers.Directory.EnsureRoom(frozen.AllocatedBytes);
+        using var writer = new RunWriter(Stack.Layers.Directory);
         var (flush, buffer) = (Stack.Threshold.Next, new PayloadWriter());
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
         {
@@ -112,6 +114,48 @@ internal sealed partial class EventualStore
             Stack.Add([], run, flush);
             _frozen = null;
         }
+    }
+
+    /// <returns>False if a damaged block hides the state.</returns>
+    public bool TryFind(ReadOnlyMemory<byte> key, out StoredKey? stored)
+    {
+        try
+        {
+            stored = Find(key);
+            return true;
+        }
+        catch (WalCorruptionException)
+        {
+            stored = null;
+            return false;
+        }
+    }
+
+    /// <summary>Returns the keys of a leaf in each layer, up to its first damaged block there.</summary>
+    public (List<ReadOnlyMemory<byte>> Keys, bool AreAll) ReadableKeys(int leaf)
+    {
+        List<ReadOnlyMemory<byte>> keys;
+        lock (gate)
+            keys =
+            [
+                .. Overlay(Table.Leaf(leaf, after: null), _frozen?.Leaf(leaf, after: null)).Select(pair => pair.Key),
+            ];
+        using var view = OpenRuns();
+        var (end, areAll) = (StateRows.KeyOf(leaf + 1, []), true);
+        foreach (var cursor in view?.Layers.Cursors(ReadMode.ThroughCache) ?? [])
+        {
+            try
+            {
+                for (cursor.Seek(StateRows.KeyOf(leaf, []), Timestamp.Max); cursor.IsBefore(end); cursor.Next())
+                    keys.Add(StateRows.UserKeyOf(cursor.Key.Span));
+            }
+            catch (WalCorruptionException)
+            {
+                areAll = false;
+            }
+        }
+
+        return ([.. keys.Distinct(KeyComparer.Instance)], areAll);
     }
 
     /// <summary>Null without runs.</summary>

@@ -28,6 +28,8 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
                         $"node {nodes.Self} cannot open its replica of range {survey.Holder} now; its log says why"
                     )
                 );
+        if (replica.HasDamagedRun)
+            return null;
         var (log, whole) = (replica.Log, survey.Parts is [] ? null : replica.ReadWholeLog());
         using var versions = whole?.Store;
         return new(

@@ -52,7 +52,7 @@ internal sealed class SnapshotSource : IDisposable
     public async ValueTask<byte[]> ReadAsync(int index) =>
         index == 0 || index > _sections.Length
             ? Checkpoint.ReadBlock(Math.Max(0, index - _sections.Length))
-            : await _directory!.Storage.Fetches.RunAsync(() =>
+            : await _directory!.Storage.Walks.RunAsync(() =>
                 Encode(_sections[index - 1].File, _sections[index - 1].Section)
             );
 

@@ -4,10 +4,9 @@ namespace GrainDb.Engine.Runs;
 /// Runs the reads that wait for the disk, a limited number at a time and in order of arrival. Thread-safe.
 /// </summary>
 /// <param name="schedule">Runs work later, on a thread that may wait.</param>
-internal sealed class FetchQueue(Action<Action> schedule)
+/// <param name="maxRunning">How many run at a time.</param>
+internal sealed class FetchQueue(Action<Action> schedule, int maxRunning)
 {
-    public const int MaxRunning = 16;
-
     private readonly Queue<Action> _waiting = new();
     private int _running;
 
@@ -17,7 +16,7 @@ internal sealed class FetchQueue(Action<Action> schedule)
         Action work = () => Run(read, done);
         lock (_waiting)
         {
-            if (_running == MaxRunning)
+            if (_running == maxRunning)
             {
                 _waiting.Enqueue(work);
                 return done.Task;

@@ -143,13 +143,15 @@ internal sealed class RunDirectory : IDisposable
 
     public void Sync() => _files.SyncDirectory(Path);
 
-    /// <summary>Runs may use half of the log's reserve, because a checkpoint lets the log shrink.</summary>
+    /// <summary>Runs leave the log's reserve free.</summary>
     /// <exception cref="DiskFullException">So many more bytes do not fit.</exception>
     public void EnsureRoom(long bytes)
     {
-        if (_files.FreeBytes(Path) is var free && free < bytes + (_log.ReservedFreeBytes / 2))
-            throw new DiskFullException(Path, $"{free} bytes are free, too few for a run");
+        if (!HasRoom(bytes))
+            throw new DiskFullException(Path, "there is no room for a run");
     }
+
+    public bool HasRoom(long bytes) => _files.FreeBytes(Path) >= bytes + _log.ReservedFreeBytes;
 
     public WalBrokenException Break(WalIOException cause) => _log.Break("writing a run failed", cause);
 
@@ -166,7 +168,7 @@ internal sealed class RunDirectory : IDisposable
         {
             // After a failure only a restart can tell which checkpoints are durable.
             if (_log.Status != WalStatus.Broken)
-                ReadCheckpoints();
+                TryReadCheckpoints();
         }
     }
 
@@ -226,6 +228,18 @@ internal sealed class RunDirectory : IDisposable
             hold.Created.Add(++_lastId);
             _present.Add(_lastId);
             return _lastId;
+        }
+    }
+
+    private void TryReadCheckpoints()
+    {
+        try
+        {
+            ReadCheckpoints();
+        }
+        catch (IOException)
+        {
+            // The change counts, and its caller must go on. All files stay until the next one.
         }
     }
 

@@ -45,6 +45,7 @@ internal sealed class RunFileWriter(long id, RunSizes sizes, Action<ReadOnlySpan
             at,
             at,
             expiresAt.IsZero ? Timestamp.Max : expiresAt,
+            expiresAt,
             key.Length + value.Length
         );
         var flags = isTombstone ? RunBlock.Tombstone : 0;

@@ -8,12 +8,19 @@ namespace GrainDb.Engine.Runs;
 /// <param name="Oldest">Their lowest timestamp.</param>
 /// <param name="Newest">Their highest timestamp.</param>
 /// <param name="FirstExpiry">Their earliest expiry; <see cref="Timestamp.Max"/> if none expires.</param>
+/// <param name="LastExpiry">Their latest expiry; zero if none expires.</param>
 /// <param name="Payload">The bytes of their keys and values.</param>
-internal readonly record struct VersionSummary(Timestamp Oldest, Timestamp Newest, Timestamp FirstExpiry, long Payload)
+internal readonly record struct VersionSummary(
+    Timestamp Oldest,
+    Timestamp Newest,
+    Timestamp FirstExpiry,
+    Timestamp LastExpiry,
+    long Payload
+)
 {
-    public const int Bytes = 32;
+    public const int Bytes = 40;
 
-    public static readonly VersionSummary Empty = new(Timestamp.Max, Timestamp.Zero, Timestamp.Max, 0);
+    public static readonly VersionSummary Empty = new(Timestamp.Max, Timestamp.Zero, Timestamp.Max, Timestamp.Zero, 0);
 
     public static VersionSummary Of(IEnumerable<VersionSummary> parts) =>
         parts.Aggregate(Empty, (sum, part) => sum.With(part));
@@ -23,7 +30,8 @@ internal readonly record struct VersionSummary(Timestamp Oldest, Timestamp Newes
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes)),
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..])),
-            BinaryPrimitives.ReadInt64LittleEndian(bytes[24..])
+            new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..])),
+            BinaryPrimitives.ReadInt64LittleEndian(bytes[32..])
         );
 
     public VersionSummary With(VersionSummary other) =>
@@ -31,6 +39,7 @@ internal readonly record struct VersionSummary(Timestamp Oldest, Timestamp Newes
             Oldest < other.Oldest ? Oldest : other.Oldest,
             Timestamp.Later(Newest, other.Newest),
             FirstExpiry < other.FirstExpiry ? FirstExpiry : other.FirstExpiry,
+            Timestamp.Later(LastExpiry, other.LastExpiry),
             Payload + other.Payload
         );
 
@@ -39,6 +48,7 @@ internal readonly record struct VersionSummary(Timestamp Oldest, Timestamp Newes
         to.Timestamp(Oldest);
         to.Timestamp(Newest);
         to.Timestamp(FirstExpiry);
+        to.Timestamp(LastExpiry);
         to.Int64(Payload);
     }
 }

@@ -17,16 +17,16 @@ internal sealed class RunMerge(LayerStack stack, Layers inputs, Timestamp oldest
     private readonly RunHold _hold = inputs.Directory.Hold(inputs.Runs);
     private readonly Timestamp _threshold = stack.Threshold;
 
-    /// <summary>Whether it is to give disk space back.</summary>
-    public bool IsForGarbage { get; init; }
+    /// <summary>About how much of its runs is not garbage.</summary>
+    public double LiveShare { get; init; } = 1;
 
     /// <summary>Blocks. If it fails, the layers stay as they are.</summary>
     /// <param name="progress">Gets the bytes that were read so far. It may wait or throw.</param>
     public void Run(Action<long>? progress)
     {
-        // A merge must not fill the disk in vain. Only the attempt shows how much of old versions it keeps.
+        // A merge that cannot end would take the room of the logs again and again.
         inputs.Directory.EnsureRoom(
-            inputs.Runs.Where(run => !IsForGarbage || run.Summary.Oldest > _threshold).Sum(run => run.Bytes)
+            inputs.Frozen.Sum(table => table.PayloadBytes) + (long)(LiveShare * inputs.Runs.Sum(run => run.Bytes))
         );
         using var writer = new RunWriter(inputs.Directory);
         var cursor = new MergingCursor([.. inputs.Cursors(ReadMode.PastCache)]);

@@ -34,6 +34,18 @@ internal static class RunSplitting
             }),
         ];
 
+    /// <summary>
+    /// Reads what a split will copy. Once it is in the log, a damaged block there would stop it half way.
+    /// </summary>
+    public static void Check(Layers layers, byte[] key)
+    {
+        foreach (var cursor in layers.Runs.Select(run => Divided(layers, run, key)))
+        {
+            for (cursor.Seek([], Timestamp.Max); cursor.IsValid; cursor.Next())
+                cursor.Read();
+        }
+    }
+
     private static RunCursor Divided(Layers layers, SortedRun run, byte[] key) =>
         new(
             layers.Directory,

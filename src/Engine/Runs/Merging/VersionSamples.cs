@@ -19,6 +19,15 @@ internal static class VersionSamples
     /// Returns a threshold at which a merge of all runs pays; null if none up to <paramref name="limit"/> does.
     /// </summary>
     public static Timestamp? FindGarbageThreshold(StoreView view, Timestamp limit) =>
+        GarbageTimes(view, limit).OrderBy(at => at.Value).Cast<Timestamp?>().ElementAtOrDefault(Count / WorthwhilePart);
+
+    /// <summary>Returns the share of the runs that a merge of all would keep; null if that does not pay.</summary>
+    public static double? FindLiveShare(StoreView view, Timestamp threshold) =>
+        GarbageTimes(view, threshold).Count() is > Count / WorthwhilePart and var garbage
+            ? 1 - ((double)garbage / Count)
+            : null;
+
+    private static IEnumerable<Timestamp> GarbageTimes(StoreView view, Timestamp limit) =>
         Take(view.Layers)
             .Select(row =>
             {
@@ -28,10 +37,7 @@ internal static class VersionSamples
                     : version.ExpiresAt.IsZero ? Timestamp.Zero
                     : Timestamp.Later(version.ExpiresAt, version.Timestamp);
             })
-            .Where(at => !at.IsZero && at <= limit)
-            .OrderBy(at => at.Value)
-            .Cast<Timestamp?>()
-            .ElementAtOrDefault(Count / WorthwhilePart);
+            .Where(at => !at.IsZero && at <= limit);
 
     /// <summary>Returns the first key of the upper half; null if there are fewer than two keys.</summary>
     public static byte[]? FindMiddle(StoreView view)

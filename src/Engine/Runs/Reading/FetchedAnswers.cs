@@ -17,12 +17,10 @@ internal sealed class FetchedAnswers
 
     private const int RowBytes = 64;
     private const int ScanBytes = 1 << 20;
-    private const int MostScanRows = 16 << 10;
 
     private readonly Dictionary<LayerQuery, Answer> _answers = [];
     private object? _generation;
     private Timestamp _newest;
-    private int _scanRows = 1;
 
     public long Bytes { get; private set; }
 
@@ -50,6 +48,7 @@ internal sealed class FetchedAnswers
             var answer = _answers[name] = Ask(view, query);
             foreach (var (key, version) in answer.Rows)
                 Bytes += RowBytes + key.Length + version.Value.Length;
+            Bytes += answer.Page?.PayloadBytes ?? 0;
             if (Bytes > MaxBytes / 2)
                 return;
         }
@@ -63,7 +62,7 @@ internal sealed class FetchedAnswers
             Limit = query.Kind == QueryKind.Scan ? 0 : query.Limit,
         };
 
-    private Answer Ask(StoreView view, LayerQuery query)
+    private static Answer Ask(StoreView view, LayerQuery query)
     {
         switch (query.Kind)
         {
@@ -84,19 +83,19 @@ internal sealed class FetchedAnswers
         }
     }
 
-    /// <summary>The active table may hide any number of rows, so each further page is larger.</summary>
-    private Answer Scan(StoreView view, LayerQuery query)
+    /// <summary>
+    /// The page leaves out what the active table hides. It has a deleted key only if the table may have an older
+    /// version of it.
+    /// </summary>
+    private static Answer Scan(StoreView view, LayerQuery query)
     {
-        var rows = new List<MvccRow>();
-        _scanRows = Math.Max(
-            query.Limit,
-            _answers.Values.Any(answer => answer.ResumeKey is { } resume && query.Key.Span.SequenceEqual(resume))
-                ? Math.Min(_scanRows * 4, MostScanRows)
-                : 1
+        var (rows, dead) = (new List<MvccRow>(), new List<MvccRow>());
+        var slice = new ScanSlice(query.Key.ToArray(), query.End, query.UpTo, query.Limit, ScanBytes) { Dead = dead };
+        var result = VersionScans.Scan(view.NewCursor(ReadMode.ThroughCache), slice, rows);
+        var hiding = dead.Where(row =>
+            row.Version.Timestamp > view.OldestInTable && row.Version.Timestamp <= view.Layers.Summary.Newest
         );
-        var slice = new ScanSlice(query.Key.ToArray(), query.End, query.UpTo, _scanRows, ScanBytes) { Dead = rows };
-        var resumeKey = VersionScans.Scan(view.NewCursor(ReadMode.ThroughCache), slice, rows).ResumeKey;
-        return new(rows, resumeKey, MvccStore.Of(rows));
+        return new([], result.ResumeKey, MvccStore.Of(rows.Concat(hiding)));
     }
 
     /// <param name="Rows">The versions. One at the beginning of the query's time stands for none.</param>

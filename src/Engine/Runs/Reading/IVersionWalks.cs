@@ -12,8 +12,11 @@ internal interface IVersionWalks
 {
     MvccScanResult Scan(ScanSlice slice, List<MvccRow> into);
 
-    /// <summary>The versions of an interval of keys and of time, by key and then newest first.</summary>
-    List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withValues);
+    /// <summary>
+    /// The versions of an interval of keys and of time, by key and then newest first. Of a value there may be only its
+    /// origin, or nothing.
+    /// </summary>
+    List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withOrigins);
 
     /// <summary>It may end one version after it has <see cref="KeyLimits.MaxScanPageBytes"/>.</summary>
     void History(ReadOnlySpan<byte> key, Timestamp upTo, int limit, List<MvccVersion> into, bool changesOnly);

@@ -20,7 +20,13 @@ internal sealed class Layers(RunDirectory directory, MvccStore[] frozen, SortedR
         VersionSummary.Of(frozen.Select(SummaryOf).Concat(runs.Select(run => run.Summary)));
 
     public static VersionSummary SummaryOf(MvccStore table) =>
-        new(table.Oldest, table.Newest, table.HasExpiringVersions ? Timestamp.Zero : Timestamp.Max, table.PayloadBytes);
+        new(
+            table.Oldest,
+            table.Newest,
+            table.HasExpiringVersions ? Timestamp.Zero : Timestamp.Max,
+            Timestamp.Max,
+            table.PayloadBytes
+        );
 
     public IEnumerable<VersionCursor> Cursors(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
         Frozen

@@ -17,7 +17,7 @@ internal sealed partial class StoreView
         };
 
     /// <summary>
-    /// Leaves <see cref="MvccChange.Previous"/> of commits to <see cref="FindPrevious"/>, because the selection drops
+    /// Selects commits without their values and without <see cref="MvccChange.Previous"/>, because the selection drops
     /// most of what it is offered.
     /// </summary>
     public ChangeCursor? Changes(ChangeCursor from, byte[]? end, ChangeSelection selection)
@@ -25,7 +25,7 @@ internal sealed partial class StoreView
         ThrowIfCollected(selection.After);
         var cursor = NewCursor(ReadMode.PastCache, part =>
             (part.Newest > selection.After && part.Oldest <= selection.UpTo)
-            || (selection.WithExpiries && part.FirstExpiry <= selection.UpTo)
+            || (selection.WithExpiries && part.FirstExpiry <= selection.UpTo && part.LastExpiry > selection.After)
         );
         cursor.Seek(from.Key, from.Timestamp);
         for (var examined = 0; cursor.IsBefore(end); examined++, cursor.Next())
@@ -34,10 +34,7 @@ internal sealed partial class StoreView
                 return PlaceOf(cursor);
             var (key, head) = (cursor.Key, cursor.Head);
             if (selection.Contains(head.Timestamp.Value) && selection.Counts(key.Span))
-            {
-                var row = VersionScans.Copy(cursor);
-                selection.Add(new(row.Key, row.Version, Timestamp.Zero));
-            }
+                selection.Add(new(key.ToArray(), head, Timestamp.Zero));
 
             if (
                 selection.WithExpiries
@@ -51,12 +48,37 @@ internal sealed partial class StoreView
         return null;
     }
 
+    /// <summary>Whether a layer may have a later version before a commit than the table has named.</summary>
+    public static bool MayLackPrevious(MvccChange change, Layers layers) =>
+        !change.IsExpiry && (change.Previous.IsZero || change.Previous < layers.Summary.Newest);
+
+    /// <summary>Fills a selection from the ordered result of <see cref="Changes"/>, with values.</summary>
+    public void Select(IEnumerable<MvccChange> heads, ChangeSelection into)
+    {
+        foreach (var head in heads.TakeWhile(head => head.Version.Timestamp <= into.UpTo && !into.IsCut))
+        {
+            var at = head.Version.Timestamp;
+            if (!head.IsExpiry)
+                into.Add(
+                    head with
+                    {
+                        Version = head.Version with
+                        {
+                            Value = Find(head.Key.Span, at, withValue: true).Value.ToArray(),
+                        },
+                    }
+                );
+            else if (into.CountsExpiry(at.Value, head.Key.Span))
+                into.Add(head);
+        }
+    }
+
     /// <summary>Sets <see cref="MvccChange.Previous"/> of commits.</summary>
     public void FindPrevious(List<MvccChange> changes)
     {
         foreach (ref var change in CollectionsMarshal.AsSpan(changes))
         {
-            if (change.IsExpiry)
+            if (!MayLackPrevious(change, layers))
                 continue;
             var at = change.Version.Timestamp;
             var older = Find(change.Key.Span, at.Previous, withValue: false);
@@ -77,7 +99,9 @@ internal sealed partial class StoreView
         }
 
         var found = new List<ExpiryWindow.Place>();
-        var cursor = NewCursor(ReadMode.PastCache, part => part.FirstExpiry.Value <= last);
+        var cursor = NewCursor(ReadMode.PastCache, part =>
+            part.FirstExpiry.Value <= last && part.LastExpiry.Value >= _expiries.Start.At
+        );
         cursor.Seek(from.Key, from.Timestamp);
         for (var examined = 0; cursor.IsValid && examined < ChangeScanner.MaxExamined; examined++, cursor.Next())
         {

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
@@ -21,6 +22,12 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     public Layers Layers => layers;
 
     public Timestamp Threshold => threshold;
+
+    /// <summary>The active table had no older version when the view was opened.</summary>
+    public Timestamp OldestInTable { get; } = table?.Oldest ?? Timestamp.Max;
+
+    /// <summary>An export may leave out the versions up to this timestamp.</summary>
+    public Timestamp UnwantedUpTo { get; set; }
 
     private Lock Gate => layers.Directory.Gate;
 
@@ -53,14 +60,29 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
         return VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into);
     }
 
-    public List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withValues)
+    public List<MvccRow> Between(
+        byte[] start,
+        byte[]? end,
+        Timestamp after,
+        Timestamp upTo,
+        int limit,
+        bool withOrigins
+    )
     {
         var rows = new List<MvccRow>();
         var cursor = NewCursor(ReadMode.ThroughCache, part => part.Newest > after && part.Oldest <= upTo);
         for (cursor.Seek(start, upTo); rows.Count < limit && cursor.IsBefore(end); cursor.Next())
         {
             if (cursor.Timestamp > after && cursor.Timestamp <= upTo)
-                rows.Add(withValues ? VersionScans.Copy(cursor) : new(cursor.Key.ToArray(), cursor.Head));
+                rows.Add(
+                    new(
+                        cursor.Key.ToArray(),
+                        cursor.Head with
+                        {
+                            Value = withOrigins ? StoredValue.HeadOf(cursor.Read().Value).ToArray() : default,
+                        }
+                    )
+                );
         }
 
         return rows;
@@ -90,7 +112,7 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     {
         ThrowIfCollected(request.UpTo);
         var floor = Timestamp.Later(request.After, threshold);
-        var cursor = NewCursor(ReadMode.PastCache, request.ChangesOnly ? part => part.Newest > floor : null);
+        var cursor = NewCursor(ReadMode.PastCache, part => part.Newest > (request.ChangesOnly ? floor : UnwantedUpTo));
         cursor.Seek(request.Key, request.Version);
         for (var (examined, bytes) = (0, 0); cursor.IsBefore(end); examined++)
         {

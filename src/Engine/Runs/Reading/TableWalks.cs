@@ -20,7 +20,14 @@ internal sealed class TableWalks(MvccStore table) : IVersionWalks
             into
         );
 
-    public List<MvccRow> Between(byte[] start, byte[]? end, Timestamp after, Timestamp upTo, int limit, bool withValues)
+    public List<MvccRow> Between(
+        byte[] start,
+        byte[]? end,
+        Timestamp after,
+        Timestamp upTo,
+        int limit,
+        bool withOrigins
+    )
     {
         var rows = new List<MvccRow>();
         table.Changes(start, end, end is not null, after, upTo, limit, rows);
