@@ -1,4 +1,3 @@
-using System.Buffers;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;

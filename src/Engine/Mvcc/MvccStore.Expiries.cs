@@ -1,5 +1,3 @@
-using GrainDb.Interfaces.Keys;
-
 namespace GrainDb.Engine.Mvcc;
 
 /// <summary>

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Transactions;

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Wal;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Runs;

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -193,9 +194,24 @@ public sealed partial class RangeReplica
     /// </summary>
     internal byte[]? FindMiddle()
     {
-        if (HasRuns)
-            Flush();
-        return Read(table => table.SplitKeyNearMiddle(), VersionSamples.FindMiddle);
+        lock (Gate)
+        {
+            if (
+                HasRuns
+                && Store.Table.PayloadBytes * 2 > Store.PayloadBytes
+                && Store.Table.SplitKeyNearMiddle() is { } middle
+            )
+                return middle;
+        }
+
+        try
+        {
+            return Read(table => table.SplitKeyNearMiddle(), VersionSamples.FindMiddle);
+        }
+        catch (Exception exception) when (exception is WalCorruptionException or ObjectDisposedException)
+        {
+            return null; // this leader is about to end
+        }
     }
 
     /// <returns>False if a merge came between.</returns>

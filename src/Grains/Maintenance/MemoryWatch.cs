@@ -1,9 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Life;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

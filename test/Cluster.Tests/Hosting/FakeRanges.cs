@@ -503,6 +503,13 @@ internal sealed class FakeMetaLeader : SilentRange
     /// <summary>Somebody else changes a row between a node's look and its own change.</summary>
     public void Interfere() => _version = _version.Next;
 
+    public void Replace(Dictionary<string, byte[]> rows)
+    {
+        _rows.Clear();
+        foreach (var (key, value) in rows)
+            _rows[key] = value;
+    }
+
     /// <summary>The node, which was of the first release, runs this version now.</summary>
     public void Upgrade()
     {

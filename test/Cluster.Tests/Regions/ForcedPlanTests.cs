@@ -292,6 +292,7 @@ public sealed class ForcedPlanTests
     public async Task A_node_that_starts_after_a_failover_shares_transactions_at_once()
     {
         Switch();
+        _node.Meta.Replace(_rows.Where(row => row.Key != MetaRows.RangeKey(RangeId.Meta)).ToDictionary());
         await _node.Cache.RefreshAsync(TestContext.Current.CancellationToken);
 
         Assert.Null(FenceOfOldHome().CheckSharing(View, View.FindRange(new(2))!));

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
@@ -175,8 +176,8 @@ public sealed class MoreThanMemoryTests : MemoryTestBase
             );
             foreach (var item in page.RootElement.GetProperty("items").EnumerateArray())
                 Assert.True(
-                    item.GetProperty("value64")
-                        .GetBytesFromBase64()
+                    Base64Url
+                        .DecodeFromChars(item.GetProperty("value64").GetString())
                         .SequenceEqual(ValueOf(left.Dequeue().Number, ValueBytes))
                 );
             query =

@@ -216,7 +216,7 @@ internal sealed class RunDirectory : IDisposable
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
             MarkDamaged(file.Id, damage);
-            throw damage;
+            throw new WalCorruptionException(damage.File, damage.Offset, damage.Reason);
         }
     }
 

@@ -56,7 +56,7 @@ internal static class FillCommand
         {
             var random = new Random(unchecked((workload.Seed * 1_000_003) + client));
             var single = RequestTemplate.Put(workload.Keyspace, workload.ValueBytes);
-            ValueFormat.Fill(single.Value, random);
+
             var step = Math.Max(1, batch);
             while (_failure is null && !cancellationToken.IsCancellationRequested)
             {
@@ -64,7 +64,7 @@ internal static class FillCommand
                 var count = Math.Min(step, workload.Keys - from);
                 if (count <= 0)
                     return;
-                var request = batch == 0 ? One(single, from) : Many(single, from, count);
+                var request = batch == 0 ? One(single, from, random) : Many(single, from, count, random);
                 var failure = await PatientClient.SendAsync(session, request, cancellationToken)
                     ?? Judge(session.Response, count);
                 if (failure is null)
@@ -81,18 +81,20 @@ internal static class FillCommand
             return response.Status is 200 or 201 ? null : Problem.Read(response).Code;
         }
 
-        private static ReadOnlyMemory<byte> One(RequestTemplate template, int key)
+        private static ReadOnlyMemory<byte> One(RequestTemplate template, int key, Random random)
         {
             template.SetKey(key);
+            ValueFormat.Fill(template.Value, random);
             ValueFormat.Write(template.Value, key, 0);
             return template.Bytes;
         }
 
-        private byte[] Many(RequestTemplate template, int from, int count)
+        private byte[] Many(RequestTemplate template, int from, int count, Random random)
         {
             using var request = new BatchRequest(workload.Keyspace);
             for (var key = from; key < from + count; key++)
             {
+                ValueFormat.Fill(template.Value, random);
                 ValueFormat.Write(template.Value, key, 0);
                 request.Put(KeyFormat.Text(key), template.Value, "application/octet-stream");
             }
