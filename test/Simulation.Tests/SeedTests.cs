@@ -166,7 +166,12 @@ public sealed class SeedTests
         var summary = Seeds.Run(
             Effort.FirstSeed,
             seeds,
-            new RunOptions { TinyMemory = true, Scenario = Scenario.None },
+            new RunOptions
+            {
+                TinyMemory = true,
+                OnDisk = false,
+                Scenario = Scenario.None,
+            },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
