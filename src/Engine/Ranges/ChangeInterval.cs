@@ -28,9 +28,12 @@ internal sealed class ChangeInterval
     /// <summary>The exclusive end; null for none.</summary>
     public byte[]? End { get; }
 
+    public bool IsFiltered => _filter is not null;
+
     /// <summary>Whether both certainly select the same.</summary>
     public bool HasChangesOf(ChangeInterval other) =>
-        (_filter, other._filter) is (null, null)
+        !IsFiltered
+        && !other.IsFiltered
         && (_request.WithExpiries, End is null) == (other._request.WithExpiries, other.End is null)
         && Start.SequenceEqual(other.Start)
         && End.AsSpan().SequenceEqual(other.End);

@@ -46,7 +46,7 @@ internal sealed class ChangeWalks(Leadership leadership)
                 if (await WalkAsync(interval, heads, cancellationToken) is { } failure)
                     return failure;
                 found = new(interval, after, heads.Resolved, heads.ToList());
-                if (heads is { IsCut: false, ExpiredKey.IsEmpty: true } && heads.Count > 0)
+                if (heads is { IsCut: false, ExpiredKey.IsEmpty: true } && heads.Count > 0 && !interval.IsFiltered)
                     Keep(found);
             }
 
@@ -134,6 +134,7 @@ internal sealed class ChangeWalks(Leadership leadership)
         lock (_replica.Gate)
         {
             _usedAt = leadership.Options.Time.GetTimestamp();
+            _kept.RemoveAll(used => used.UpTo == found.After && used.Interval.HasChangesOf(found.Interval));
             if (_kept.Count == MaxKept)
                 _kept.RemoveAt(0);
             _kept.Add(found);

@@ -59,6 +59,7 @@ internal sealed partial class ReplicatedLog
     {
         var (checkpoint, count) = (source.Checkpoint, source.Count);
         var silent = 0;
+        var wasUnable = false;
         var began = _time.GetTimestamp();
         var due = TimeSpan.Zero;
         for (var index = 0; index < count; )
@@ -91,8 +92,12 @@ internal sealed partial class ReplicatedLog
                 // With runs there is a new checkpoint every few seconds, so the next attempt would begin again.
                 case null
                 or AppendOutcome.Unable when checkpoint.HasRuns && index > 0 && ++silent < MaxFailedBlocksOfRuns:
+                    wasUnable |= answer is not null;
                     await Task.Delay(_options.RetryPause, _time);
                     break;
+                case AppendOutcome.Accepted when wasUnable && answer.NextIndex < index:
+                    goto default; // it has given the transfer up, as on a full disk
+
                 case null when ++silent < MaxSilentBlocks:
                     break;
                 case null:

@@ -196,10 +196,11 @@ public sealed partial class RangeReplica
     {
         lock (Gate)
         {
+            // Samples come only from runs.
+            var largest = Store.Stack?.Layers.Frozen.Append(Store.Table).MaxBy(table => table.PayloadBytes);
             if (
-                HasRuns
-                && Store.Table.PayloadBytes * 2 > Store.PayloadBytes
-                && Store.Table.SplitKeyNearMiddle() is { } middle
+                largest?.PayloadBytes > Store.Stack?.Layers.Runs.Sum(run => run.Summary.Payload)
+                && largest.SplitKeyNearMiddle() is { } middle
             )
                 return middle;
         }

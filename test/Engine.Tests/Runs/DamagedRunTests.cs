@@ -1,4 +1,5 @@
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Tests.Ranges;
 using GrainDb.Engine.Tests.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
@@ -68,6 +69,25 @@ public sealed class DamagedRunTests
             again.Merge();
             Assert.Equal(expected, again.Content());
         }
+    }
+
+    [Fact]
+    public void A_salvage_goes_on_behind_a_damaged_block()
+    {
+        var replica = new DiskReplica(new());
+        replica.Write(1, [.. Enumerable.Range(10, 40).Select(key => RangeRig.Put($"k{key}", "v"))]);
+        replica.Replica.Flush();
+        replica.Disk.FlipBit(replica.RunPaths[0], 0, 0);
+        var (layers, skipped, found) = (replica.Owner.Stack!.Layers, 0, 0);
+        var cursor = new RunCursor(layers.Directory, layers.Runs[0], ReadMode.PastCache)
+        {
+            SkippedDamage = () => skipped++,
+        };
+
+        for (cursor.Seek([], default); cursor.IsValid; cursor.Next())
+            found++;
+
+        Assert.Equal((1, 34), (skipped, found));
     }
 
     [Fact]

@@ -101,6 +101,16 @@ public sealed class RunStorageTests
     }
 
     [Fact]
+    public void The_middle_is_found_while_the_first_flush_is_under_way()
+    {
+        var replica = new DiskReplica(new());
+        Put(replica, 1, keys: 10);
+        replica.Owner.Freeze();
+
+        Assert.Equal("5/1"u8, replica.Replica.FindMiddle()!);
+    }
+
+    [Fact]
     public void A_view_keeps_the_files_that_a_merge_has_replaced()
     {
         var replica = RunCrashTests.Filled();

@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Eventual;
@@ -87,5 +88,5 @@ internal sealed class Salvage(
     private async Task<bool> TryGiveAsync(ReplicaDescriptor member, long epoch, KeyState[] states) =>
         transport.IsReachable(member.Node)
         && await transport.MergeAsync(replica.Partition, member, new(member.Id, configuration.Version, epoch, states))
-            is { Outcome: EventualOutcome.Done, NeedsRepair: false, Detail: "" };
+            is { Outcome: EventualOutcome.Done, NeedsRepair: false, Detail: "", Memory: < MemoryLevel.Full };
 }

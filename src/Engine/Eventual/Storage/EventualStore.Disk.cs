@@ -131,7 +131,7 @@ internal sealed partial class EventualStore
         }
     }
 
-    /// <summary>Returns the keys of a leaf in each layer, up to its first damaged block there.</summary>
+    /// <summary>Returns the keys of a leaf in all blocks that are sound.</summary>
     public (List<ReadOnlyMemory<byte>> Keys, bool AreAll) ReadableKeys(int leaf)
     {
         List<ReadOnlyMemory<byte>> keys;
@@ -142,17 +142,14 @@ internal sealed partial class EventualStore
             ];
         using var view = OpenRuns();
         var (end, areAll) = (StateRows.KeyOf(leaf + 1, []), true);
-        foreach (var cursor in view?.Layers.Cursors(ReadMode.ThroughCache) ?? [])
+        foreach (var run in view?.Layers.Runs ?? [])
         {
-            try
+            var cursor = new RunCursor(view!.Layers.Directory, run, ReadMode.ThroughCache)
             {
-                for (cursor.Seek(StateRows.KeyOf(leaf, []), Timestamp.Max); cursor.IsBefore(end); cursor.Next())
-                    keys.Add(StateRows.UserKeyOf(cursor.Key.Span));
-            }
-            catch (WalCorruptionException)
-            {
-                areAll = false;
-            }
+                SkippedDamage = () => areAll = false,
+            };
+            for (cursor.Seek(StateRows.KeyOf(leaf, []), Timestamp.Max); cursor.IsBefore(end); cursor.Next())
+                keys.Add(StateRows.UserKeyOf(cursor.Key.Span));
         }
 
         return ([.. keys.Distinct(KeyComparer.Instance)], areAll);

@@ -2,7 +2,9 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -14,12 +16,12 @@ namespace GrainDb.Engine.Jobs.Recovery;
 /// <summary>Tells the node that prepares a recovery what one of this node's replicas has. Changes nothing.</summary>
 internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog meta)
 {
-    /// <summary>Null if the replica is gone or damaged. Blocks.</summary>
+    /// <summary>Null if the replica is gone, or its log is damaged. Blocks.</summary>
     public async Task<ReplicaRemains?> AnswerAsync(RemainsSurvey survey)
     {
         if (store.Find(survey.Holder) is not { } entry)
             return null;
-        if ((await store.OpenAsync(survey.Holder, entry.Id)).Acceptor is not { Replica: var replica } acceptor)
+        if ((await store.OpenAsync(survey.Holder, entry.Id)).Acceptor is not { } acceptor)
             return store.Find(survey.Holder) is not { IsBroken: false }
                 ? null
                 : throw new GrainDbException(
@@ -28,13 +30,31 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
                         $"node {nodes.Self} cannot open its replica of range {survey.Holder} now; its log says why"
                     )
                 );
-        if (replica.HasDamagedRun)
-            return null;
+
+        try
+        {
+            return Answer(survey, acceptor);
+        }
+        catch (WalCorruptionException damage)
+        {
+            // Its log and its vote count. Only the operator may decide to go on without them.
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.Corruption,
+                    $"{damage.Message}. To recover without that replica, stop node {nodes.Self} and move its files away"
+                )
+            );
+        }
+    }
+
+    private ReplicaRemains Answer(RemainsSurvey survey, ReplicaAcceptor acceptor)
+    {
+        var replica = acceptor.Replica;
         var (log, whole) = (replica.Log, survey.Parts is [] ? null : replica.ReadWholeLog());
         using var versions = whole?.Store;
         return new(
             survey.Holder,
-            new(nodes.Self, entry.Id),
+            new(nodes.Self, acceptor.Id),
             log.LastEpoch,
             log.LastLsn,
             log.LastTimestamp,

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Runs;
@@ -22,6 +23,11 @@ internal sealed class RunCursor(
 
     /// <summary>The section of its file in which the cursor is.</summary>
     public int Section => _levels[0].Index;
+
+    /// <summary>
+    /// If set, the cursor tells of a damaged block and goes on behind it. Only a salvage may do that.
+    /// </summary>
+    public Action? SkippedDamage { get; init; }
 
     private RunFile File => run.Files[_file];
 
@@ -106,8 +112,18 @@ internal sealed class RunCursor(
         ShowEnd();
     }
 
-    private bool TryEnter(int level, BlockHandle handle, ReadOnlySpan<byte> key, Timestamp at) =>
-        TryFrom(level, Load(level, handle).LowerBound(key, at), key, at);
+    private bool TryEnter(int level, BlockHandle handle, ReadOnlySpan<byte> key, Timestamp at)
+    {
+        try
+        {
+            return TryFrom(level, Load(level, handle).LowerBound(key, at), key, at);
+        }
+        catch (WalCorruptionException) when (SkippedDamage is not null)
+        {
+            SkippedDamage();
+            return false;
+        }
+    }
 
     private bool TryFrom(int level, int index, ReadOnlySpan<byte> key, Timestamp at)
     {
