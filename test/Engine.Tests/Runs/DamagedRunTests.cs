@@ -91,6 +91,17 @@ public sealed class DamagedRunTests
     }
 
     [Fact]
+    public void A_damaged_file_keeps_its_mark_in_the_range_that_is_split_off()
+    {
+        var replica = RunCrashTests.Filled();
+        replica.Disk.FlipBit(replica.RunPaths[^1], 0, 0);
+        replica.Storage.Scrub(replica.Disk, replica.Directory, _ => true);
+        replica.Split(60, DiskReplica.Bytes("a"));
+
+        Assert.True(replica.Fill("/right").Replica.HasDamagedRun);
+    }
+
+    [Fact]
     public void A_missing_file_is_damage_from_the_start()
     {
         var replica = RunCrashTests.Filled();

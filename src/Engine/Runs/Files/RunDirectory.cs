@@ -137,6 +137,8 @@ internal sealed class RunDirectory : IDisposable
         {
             var id = NextId(hold);
             _files.Link(from.PathOf(file.Id), PathOf(id));
+            if (from.IsDamaged(new([file])))
+                MarkDamaged(id, new(PathOf(id), 0, "the file was damaged before its range was split"));
             return file with { Id = id };
         }
     }
