@@ -41,7 +41,7 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.Corruption,
-                    $"{damage.Message}. To recover without that replica, stop node {nodes.Self} and move its files away"
+                    $"{damage.Message}. To go on without it, stop node {nodes.Self} and move this replica's folder away"
                 )
             );
         }
