@@ -49,6 +49,11 @@ stop() { # name
     wait "${pids[$1]}" || fail "$1 ended with exit code $?"
 }
 
+crash() { # name
+    kill -KILL "${pids[$1]}"
+    wait "${pids[$1]}" 2>/dev/null || true
+}
+
 take_port() { # sets $port to one that no other check or test takes until this check ends
     start port python3 "$ci/hold-port.py"
     await port 'port '

@@ -99,10 +99,40 @@ echo "--- GrainDb.Server, after $SECONDS s"
 mkdir "$scratch/silo" && cd "$scratch/silo"
 type_in GrainDb.Server dotnet
 take_port
-blocks GrainDb.Server csharp 1 |
+blocks GrainDb.Server csharp 'text ~ /^using/' |
     sed "s/UseLocalhostClustering()/UseLocalhostClustering($port, gatewayPort: 0)/" >Program.cs
 dotnet build --no-restore -warnaserror
 timeout "$hanging_seconds" dotnet run --no-build >"$scratch/silo.log" 2>&1 ||
     fail "the example of GrainDb.Server failed"
 line=$(sed -n 's|.*// prints: ||p' Program.cs)
 grep -F -- "${line:?}" "$scratch/silo.log" || fail "the example of GrainDb.Server did not print '$line'"
+
+echo "--- GrainDb.Orleans, after $SECONDS s"
+visit() { # number
+    start door "bin/Debug/net10.0/$(basename "$PWD")"
+    await door "visit $1"
+    await door 'door closed'
+    crash door
+}
+mkdir "$scratch/door" && cd "$scratch/door"
+type_in GrainDb.Orleans dotnet
+start_database graindb
+take_port
+blocks GrainDb.Orleans csharp 'text ~ /^using/' | sed "s/siloPort: 11201/siloPort: $port/" >Program.cs
+dotnet build --no-restore -warnaserror
+visit 1
+crash database
+restart_database graindb
+visit 2
+stop database
+
+echo "--- the same on the silo's own disk, after $SECONDS s"
+cd "$scratch/silo"
+take_port
+graindb init --data own
+own='AddGrainDb(node => (node.Node, node.DataDirectory) = ("a", "own"))'
+own+=".UseGrainDbMembership(group => group.ClusterPort = $port).UseGrainDbProviders()"
+sed -e '1i using GrainDb.Server;' -e "s/UseGrainDbProviders(.*)/$own/" ../door/Program.cs >Program.cs
+dotnet build --no-restore -warnaserror
+visit 1
+visit 2

@@ -43,8 +43,7 @@ ask -X POST "$two/stock/pear?add=100" >/dev/null
 reserve 20 "$one/reservations/paid"
 reserve 30 "$two/reservations/cancelled"
 await feed '"pear","left":50}'
-kill -KILL "${pids[shop1]}"
-wait "${pids[shop1]}" 2>/dev/null || true
+crash shop1
 start_sample shop1 Shop "${shop[@]}"
 [[ $(ask -X POST "$two/reservations/paid/payment") == *'"completed"'* ]] || fail "a paid reservation is not sold"
 expect "its order" '{"item":"pear","quantity":20}' "$(ask "$two/orders/paid")"
@@ -79,3 +78,19 @@ stop worker1
 grep -ho 'wrote report .*' worker?.log | sort -k3,3n | cut -d ' ' -f 6 | sort -nc ||
     fail "a later report has a lower fence"
 expect "reports that were written twice" "" "$(grep -ho 'wrote report [0-9]*' worker?.log | sort | uniq -d)"
+
+for silo in auction1 auction2; do
+    take_port
+    start_sample $silo Auction --SiloPort "$port"
+done
+one=$(address_of auction1)/lots/vase two=$(address_of auction2)/lots/vase
+bid() { ask --retry 60 --retry-delay 1 -X POST "$1/bids?bidder=$2&amount=$3"; }
+ask --fail -X PUT "$one?seconds=60"
+expect "the first bid" '"accepted"' "$(bid "$one" ann 10)"
+crash auction1
+expect "a bid after the crash" '"accepted"' "$(bid "$two" bob 20)"
+expect "a lower bid" '"bid more than 20"' "$(bid "$two" ann 15)"
+await auction2 'lot/vase is closed'
+[[ $(ask "$two") == *'"ann","amount":10'*'"winner":"bob"'* ]] || fail "the lot has the wrong bids or winner"
+expect "the states in its history" 4 "$(ask "$two/history" | grep -o '"eTag"' | wc -l)"
+stop auction2

@@ -204,17 +204,40 @@ public sealed class GrainDbClient : IDisposable
     /// <exception cref="GrainDbException">
     /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
     /// </exception>
-    public async Task CreateKeyspaceInAsync(
+    public Task CreateKeyspaceInAsync(
         string name,
         IReadOnlyList<string> regions,
         KeyspaceKind kind = KeyspaceKind.Strong,
         CancellationToken cancellationToken = default
+    ) => CreateAsync(name, regions, kind, retention: null, cancellationToken);
+
+    /// <summary>
+    /// Creates a strong keyspace that keeps old versions for some time. One that exists keeps its settings.
+    /// </summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="retention">How long its past can be read: 1 minute to 365 days.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>keyspace_exists</c> if the keyspace exists with another kind.
+    /// </exception>
+    public Task CreateKeyspaceWithRetentionAsync(
+        string name,
+        TimeSpan retention,
+        CancellationToken cancellationToken = default
+    ) => CreateAsync(name, [], KeyspaceKind.Strong, retention, cancellationToken);
+
+    private async Task CreateAsync(
+        string name,
+        IReadOnlyList<string> regions,
+        KeyspaceKind kind,
+        TimeSpan? retention,
+        CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(regions);
         ArgumentException.ThrowIfNullOrEmpty(name);
         var policy = KeyspaceRequest.PolicyOf(kind);
-        var body = KeyspaceRequest.Write(policy, regions);
+        var body = KeyspaceRequest.Write(policy, regions, retention);
         var call = Call.Write(
             HttpMethod.Put,
             $"/v1/keyspaces/{Uri.EscapeDataString(name)}",

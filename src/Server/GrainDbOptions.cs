@@ -1,12 +1,13 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Membership;
+using static GrainDb.Membership.Starting.NodeAddressing;
 
 namespace GrainDb.Server;
 
 /// <summary>Settings of the node in a silo.</summary>
 public sealed class GrainDbOptions
 {
-    private const int MaxNameLength = 64;
     private const double MaxWeight = 1000;
     private const int MaxTimeoutSeconds = 60;
 
@@ -20,8 +21,8 @@ public sealed class GrainDbOptions
     public string DataDirectory { get; set; } = "";
 
     /// <summary>
-    /// The 1, 3, 5 or 7 nodes that create the database. Required. Every node has the same list in the same order, for
-    /// ever.
+    /// The 1, 3, 5 or 7 nodes that create the database. Required, except with <c>UseGrainDbMembership</c>. Every node
+    /// has the same list in the same order, for ever.
     /// </summary>
     public IReadOnlyList<string> Bootstrap { get; set; } = [];
 
@@ -67,7 +68,7 @@ public sealed class GrainDbOptions
             return $"{nameof(DataDirectory)} is empty; it must name a directory that outlives the process";
         if (
             Bootstrap is not { Count: <= NodeOptions.MaxBootstrapNodes }
-            || Bootstrap.Count % 2 == 0
+            || (Bootstrap.Count > 0 && Bootstrap.Count % 2 == 0)
             || Bootstrap.Distinct().Count() != Bootstrap.Count
         )
             return $"{nameof(Bootstrap)} is '{string.Join(',', Bootstrap ?? [])}'; "
@@ -88,14 +89,9 @@ public sealed class GrainDbOptions
         {
             Name = Node,
             DataDirectory = Path.GetFullPath(Path.Combine(DataDirectory, Node)),
-            BootstrapNodes = [.. Bootstrap],
+            BootstrapNodes = Bootstrap.Count > 0 ? [.. Bootstrap] : [MemberSilo.Nobody],
             Weight = Weight,
             HttpEndpoint = HttpPort is { } port ? $"http://{IPAddress.Loopback}:{port}" : null,
             BackupDirectory = string.IsNullOrEmpty(BackupDirectory) ? null : Path.GetFullPath(BackupDirectory),
         };
-
-    private static bool IsName(string? text) =>
-        text is { Length: > 0 and <= MaxNameLength }
-        && text[0] != '.'
-        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 }

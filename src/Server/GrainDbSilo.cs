@@ -1,5 +1,6 @@
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
+using GrainDb.Providers.Rows;
 using GrainDb.Server.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -49,9 +50,13 @@ public static class GrainDbSilo
 
         var (node, storage) = (options.ToNodeOptions(), new StorageOptions());
         options.ConfigureNode?.Invoke(node, storage);
-        node.SharedHostSettings[nameof(options.Bootstrap)] = string.Join(',', node.BootstrapNodes);
+        if (options.Bootstrap.Count > 0)
+            node.SharedHostSettings[nameof(options.Bootstrap)] = string.Join(',', node.BootstrapNodes);
         var threads = PoolMinimum.Value; // before the first use of DiskThreads replaces it
         DiskThreads.OfProcess.KeepAtLeast(threads);
+        services.AddSingleton<IConfigurationValidator>(provider =>
+            ActivatorUtilities.CreateInstance<BootstrapCheck>(provider, options)
+        );
         services.AddPart<NameCheck>();
         services.AddPart<PermissionCheck>();
         AddNode(silo, node, storage, options);
@@ -72,6 +77,7 @@ public static class GrainDbSilo
         silo.AddGrainDbNode(node, storage);
         // Nodes find each other by this name, so no later setting may replace it.
         services.PostConfigure<SiloOptions>(named => named.SiloName = node.Name);
+        services.AddSingleton<IOwnNodeRows, NodeRows>();
         services.AddPart<UserGrains>();
         services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout));

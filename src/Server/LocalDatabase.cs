@@ -62,12 +62,17 @@ public sealed class LocalDatabase
     public async Task CreateKeyspaceAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
+        await CreateKeyspaceAsync(new KeyspaceDescriptor { Name = name }, cancellationToken);
+    }
+
+    internal async Task CreateKeyspaceAsync(KeyspaceDescriptor keyspace, CancellationToken cancellationToken)
+    {
+        var name = keyspace.Name;
         KeyspaceBinder.CheckName(name);
         try
         {
             await _node.RunAsync(
-                async () =>
-                    await _node.Keyspaces.CreateAsync(new KeyspaceDescriptor { Name = name }, cancellationToken),
+                async () => await _node.Keyspaces.CreateAsync(keyspace, cancellationToken),
                 cancellationToken
             );
         }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -22,6 +23,8 @@ internal sealed class NodeAccess(
     TimeSpan timeout
 )
 {
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
+
     private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
     private volatile Failure? _refusal;
 
@@ -62,18 +65,48 @@ internal sealed class NodeAccess(
             : result;
 
     /// <summary>Reads on the caller's thread, because a local leader answers at once.</summary>
-    public async ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken)
+    public ValueTask<ReadResult> ReadAsync(string keyspace, byte[] key, CancellationToken cancellationToken) =>
+        ReadAsync(keyspace, key, Timestamp.Zero, cancellationToken);
+
+    public async ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        byte[] key,
+        Timestamp asOf,
+        CancellationToken cancellationToken
+    )
     {
         await EnterAsync(cancellationToken);
         var result = await keys.ReadAsync(
             keyspace,
             key,
-            Timestamp.Zero,
+            asOf,
             ReadConsistency.Linearizable,
             timeout,
             cancellationToken
         );
         return Require(About(result, keyspace, key));
+    }
+
+    /// <summary>Follows the keys with a prefix, until the feed fails or the host has stopped.</summary>
+    public async IAsyncEnumerable<FeedChange> WatchAsync(
+        string keyspace,
+        byte[] prefix,
+        Timestamp after,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var query = new ChangeFeedQuery(keyspace, prefix, new(after, Delivered: 0, Incarnation: 0), IsConnected: true);
+        var opening = await RunAsync(() => Changes.OpenAsync(query, timeout, cancellationToken), cancellationToken);
+        await using var stream = opening.Stream ?? throw new GrainDbException(opening.Failure!);
+        while (true)
+        {
+            ObjectDisposedException.ThrowIf(HasStopped, typeof(LocalDatabase));
+            var batch = await RunAsync(() => stream.NextAsync(ProgressInterval, cancellationToken), cancellationToken);
+            if (batch.End is { } end)
+                throw new GrainDbException(end);
+            foreach (var change in batch.Changes)
+                yield return change;
+        }
     }
 
     /// <summary>

@@ -1,9 +1,9 @@
 using GrainDb.Cli;
+using GrainDb.Membership;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Hosting;
-using GrainDb.Silo.Membership;
 
 if (Verbs.Match(args) && !CommandLineParser.RecoversCatalog(args))
     return await Verbs.RunAsync(args);
@@ -24,7 +24,7 @@ try
             return WalTool.Verify(directory, Console.Out);
         case Invocation.Found(var where, var isMigration):
             WarnOfVariables(where);
-            Founding.Run(where, isMigration, Console.Out, TimeProvider.System);
+            FoundingCommands.Run(where, isMigration, Console.Out, TimeProvider.System);
             return ExitCode.Success;
         case Invocation.RecoverCatalog recover:
             WarnOfVariables(recover.Where);

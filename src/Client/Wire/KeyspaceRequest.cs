@@ -10,9 +10,12 @@ internal static class KeyspaceRequest
     /// <param name="regions">
     /// Its regions. The first one is the home of a strong keyspace, and the others have readers.
     /// </param>
-    public static byte[] Write(string? policy, IReadOnlyList<string> regions)
+    /// <param name="retention">Of a strong keyspace; null for the default.</param>
+    public static byte[] Write(string? policy, IReadOnlyList<string> regions, TimeSpan? retention = null)
     {
         JsonObject body = policy is null ? [] : new() { ["family"] = "eventual", ["conflict"] = policy };
+        if (retention is { } kept)
+            body["retention"] = $"{(long)kept.TotalMilliseconds}ms";
         if (regions.Count > 0)
             body["regions"] = policy is null
                 ? new JsonObject { ["home"] = regions[0], ["readers"] = List(regions.Skip(1)) }

@@ -10,6 +10,7 @@ internal static class FormerLogCategories
 {
     public static readonly IReadOnlyList<(string Former, string Now)> Moved =
     [
+        ("GrainDb.Silo.Membership.GroupMember", "GrainDb.Membership.GroupMember"),
         ("GrainDb.Grains.Eventual.EventualHost", "GrainDb.Grains.Replicas.EventualHost"),
         ("GrainDb.Grains.Hosting.DueCheckpoints", "GrainDb.Grains.Maintenance.DueCheckpoints"),
         ("GrainDb.Grains.Hosting.NodeStorage", "GrainDb.Grains.Node.NodeStorage"),

@@ -11,8 +11,6 @@ namespace GrainDb.Server.Leasing;
 internal sealed class NodeKeyFollower(NodeAccess node, string keyspace, byte[] key)
     : KeyFollower<ReadResult>(new NodeLeaseCalls(node))
 {
-    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
-
     protected override async Task<KeyState<ReadResult>> ReadAsync(CancellationToken cancellationToken)
     {
         var result = await node.ReadAsync(keyspace, key, cancellationToken);
@@ -25,22 +23,9 @@ internal sealed class NodeKeyFollower(NodeAccess node, string keyspace, byte[] k
     )
     {
         var after = Timestamp.TryParse(from, out var timestamp) ? timestamp : throw new UnreachableException();
-        var query = new ChangeFeedQuery(keyspace, key, new(after, Delivered: 0, Incarnation: 0), IsConnected: true);
-        var opening = await node.RunAsync(
-            () => node.Changes.OpenAsync(query, node.Timeout, cancellationToken),
-            cancellationToken
-        );
-        await using var stream = opening.Stream ?? throw new GrainDbException(opening.Failure!);
-        while (true)
+        await foreach (var change in node.WatchAsync(keyspace, key, after, cancellationToken))
         {
-            ObjectDisposedException.ThrowIf(node.HasStopped, typeof(LocalDatabase));
-            var batch = await node.RunAsync(
-                () => stream.NextAsync(ProgressInterval, cancellationToken),
-                cancellationToken
-            );
-            if (batch.End is { } end)
-                throw new GrainDbException(end);
-            foreach (var change in batch.Changes.Where(change => change.Key.Span.SequenceEqual(key)))
+            if (change.Key.Span.SequenceEqual(key))
                 yield return new(change.Deleted ? null : ToResult(change), change.Version.ToString());
         }
     }

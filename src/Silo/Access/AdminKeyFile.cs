@@ -2,8 +2,9 @@ using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Access;
 

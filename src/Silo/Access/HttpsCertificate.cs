@@ -3,9 +3,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Trust;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 

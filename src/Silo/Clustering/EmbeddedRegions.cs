@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 

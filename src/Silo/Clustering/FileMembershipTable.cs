@@ -1,3 +1,5 @@
+using GrainDb.Membership.Table;
+
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>

@@ -2,6 +2,7 @@ using System.Net;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Links;
 using GrainDb.Grains.Node;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 
 namespace GrainDb.Silo.Clustering;

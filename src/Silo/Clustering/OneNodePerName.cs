@@ -1,3 +1,5 @@
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Table;
 using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Clustering;
@@ -72,7 +74,13 @@ internal sealed partial class OneNodePerName(
             var known = await table.ReadAllAsync(CancellationToken.None);
             if (Others(known).FirstOrDefault() is not { } other)
             {
-                if (await table.InsertRowAsync(NewRow(self, time), known.Version.Next(), CancellationToken.None))
+                if (
+                    await table.InsertRowAsync(
+                        MembershipEntryMapping.NewRow(self, time),
+                        known.Version.Next(),
+                        CancellationToken.None
+                    )
+                )
                     return;
                 continue; // another silo changed the table
             }
@@ -130,23 +138,6 @@ internal sealed partial class OneNodePerName(
         row.AddSuspector(self.SiloAddress, time.GetUtcNow().UtcDateTime);
         return table.UpdateRowAsync(row, etag, version.Next(), CancellationToken.None);
     }
-
-    /// <summary>
-    /// Orleans continues with the row that it finds. The status is <c>Created</c>, because others already call a silo
-    /// that is <c>Joining</c>. Orleans writes that status when the silo can answer.
-    /// </summary>
-    public static MembershipEntry NewRow(ILocalSiloDetails self, TimeProvider time) =>
-        new()
-        {
-            SiloAddress = self.SiloAddress,
-            SiloName = self.Name,
-            HostName = self.DnsHostName,
-            ProxyPort = self.GatewayAddress?.Endpoint.Port ?? 0,
-            Status = SiloStatus.Created,
-            SuspectTimes = [],
-            StartTime = time.GetUtcNow().UtcDateTime,
-            IAmAliveTime = time.GetUtcNow().UtcDateTime,
-        };
 
     [LoggerMessage(
         EventId = 9004,

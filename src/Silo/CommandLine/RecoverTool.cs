@@ -1,8 +1,9 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Failover;
+using GrainDb.Membership;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
 
 namespace GrainDb.Silo.CommandLine;
 

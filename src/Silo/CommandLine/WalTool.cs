@@ -1,5 +1,6 @@
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.CommandLine;

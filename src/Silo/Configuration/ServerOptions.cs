@@ -3,6 +3,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
+using GrainDb.Membership.Starting;
 
 namespace GrainDb.Silo.Configuration;
 
@@ -138,20 +139,14 @@ public sealed record EmbeddedOptions(SettingValues Values) : ServerOptions(Value
 /// <summary>One node runs in this process.</summary>
 public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Values)
 {
-    /// <summary>In the node's directory: its files for the cluster's own membership.</summary>
-    public const string ClusterDirectoryName = "cluster";
-
-    /// <summary>In that directory: the node's certificate and private key.</summary>
-    public const string CertificateFile = "node.pem";
-
     public string Name => Values.Get(Settings.Node);
     public IPAddress Advertise => Values.Get(Settings.Advertise).Address;
     public string NodeDirectory => Path.Combine(DataDirectory, Name);
-    public string ClusterDirectory => Path.Combine(NodeDirectory, ClusterDirectoryName);
+    public string ClusterDirectory => Path.Combine(NodeDirectory, MemberOptions.ClusterDirectoryName);
 
     /// <summary>The operator's certificate, or else the one from the cluster's authority.</summary>
     public override string? TlsCertificate =>
-        base.TlsCertificate ?? (Http.IsHttps ? Path.Combine(ClusterDirectory, CertificateFile) : null);
+        base.TlsCertificate ?? (Http.IsHttps ? Path.Combine(ClusterDirectory, MemberOptions.CertificateFile) : null);
 
     /// <summary>The names and addresses under which clients can reach this node over HTTPS.</summary>
     public IReadOnlyList<string> CertificateHosts =>
@@ -181,11 +176,26 @@ public sealed record SingleNodeOptions(SettingValues Values) : ServerOptions(Val
     /// <summary>Null if <see cref="Region"/> is only the default.</summary>
     public string? GivenRegion => Values.IsGiven(Settings.Region) ? Region : null;
 
-    /// <summary><see cref="Advertise"/> as text, if it was given as a host name; otherwise null.</summary>
-    internal string? BoundAddress =>
-        Advertise.ToString() is var address && address != Values.Get(Settings.Advertise).Name ? address : null;
-
-    public string ClusterAddress(int port) => Values.Get(Settings.Advertise).WithPort(port);
+    internal MemberOptions Member =>
+        new(
+            Name,
+            DataDirectory,
+            Values.Get(Settings.Advertise),
+            new(
+                Settings.Join.Option!,
+                Settings.TokenFile.Option!,
+                Settings.ClusterPort.Option!,
+                Settings.Membership.Option!
+            )
+        )
+        {
+            ClusterPort = ClusterPort,
+            Join = Join,
+            TokenFile = TokenFile,
+            CertificateHosts = CertificateHosts,
+            GivenRegion = GivenRegion,
+            IsWitness = IsWitness,
+        };
 }
 
 /// <summary>The format of log entries: a line of text or a JSON object.</summary>

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Membership.Starting;
+using static GrainDb.Membership.Starting.NodeAddressing;
 
 namespace GrainDb.Silo.Configuration;
 
@@ -10,11 +12,6 @@ namespace GrainDb.Silo.Configuration;
 internal static class SettingRules
 {
     /// <summary>Longest host name (RFC 1035).</summary>
-    public const int MaxHostLength = 255;
-
-    public const int DefaultClusterPort = 11112;
-
-    private const int MaxNameLength = 64;
     private const int MaxRegions = 8;
     private const int MaxRegionLength = 60;
     private const int MaxDelayMilliseconds = 200;
@@ -165,12 +162,6 @@ internal static class SettingRules
         return hasTls || MayServeOn(host.Address, insecure) ? host : throw OutsideOf(insecure);
     }
 
-    /// <summary>
-    /// Parses <c>HOST[:PORT]</c>, separated by commas. Names stay names, so they are resolved at each attempt.
-    /// </summary>
-    public static IReadOnlyList<string> ClusterAddresses(string text) =>
-        text.Length == 0 ? [] : [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ClusterAddress).Distinct()];
-
     /// <summary>Refuses a setting that the others leave without effect.</summary>
     public static IReadOnlyList<string> Unused(SettingText text, string why) =>
         text.Value.Length == 0 ? [] : throw new FormatException(why);
@@ -230,26 +221,6 @@ internal static class SettingRules
         text.Length == 0 ? null
         : Uri.TryCreate(text, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" ? uri
         : throw new FormatException("must be an http:// or https:// URL");
-
-    /// <summary>Names become names of directories, so they cannot begin with a dot.</summary>
-    public static bool IsName(string text) =>
-        text.Length is > 0 and <= MaxNameLength
-        && text[0] != '.'
-        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
-
-    private static string ClusterAddress(string text)
-    {
-        var host = !text.StartsWith('[') && Uri.CheckHostName(text) == UriHostNameType.IPv6 ? $"[{text}]" : text;
-        return
-            Uri.TryCreate($"graindb://{host}", UriKind.Absolute, out var uri)
-            && uri is { PathAndQuery: "/", Fragment: "", UserInfo: "", Port: not 0 }
-            && Uri.CheckHostName(uri.IdnHost) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
-            ? $"{uri.Host}:{(uri.Port < 0 ? DefaultClusterPort : uri.Port)}"
-            : throw new FormatException(
-                "must be host names or addresses, each with or without its cluster port, "
-                    + "separated by commas, as in db1,10.0.0.2:11112"
-            );
-    }
 
     private static bool MayServeOn(IPAddress address, IPNetwork? insecure) =>
         IPAddress.IsLoopback(address) || insecure?.Contains(address) == true;

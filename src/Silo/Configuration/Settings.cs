@@ -5,6 +5,8 @@ using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Membership.Starting;
+using static GrainDb.Membership.Starting.NodeAddressing;
 using static GrainDb.Silo.Configuration.SettingRules;
 
 namespace GrainDb.Silo.Configuration;
@@ -248,7 +250,7 @@ public static class Settings
     {
         Option = "--region",
         Placeholder = "NAME",
-        Default = "local",
+        Default = MemberOptions.DefaultRegion,
         Help = "region of this node; with the cluster's own membership each region has its own list of nodes",
     };
 

@@ -1,4 +1,5 @@
 using GrainDb.Grains.Node;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;

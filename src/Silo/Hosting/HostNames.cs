@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using Microsoft.Extensions.Primitives;
 using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
@@ -38,7 +39,7 @@ internal sealed class HostNames(RequestDelegate next, ServerOptions options)
 
     private static GrainDbException Unknown(string host)
     {
-        var name = host.Length <= SettingRules.MaxHostLength ? host : $"{host[..SettingRules.MaxHostLength]}…";
+        var name = host.Length <= NodeAddressing.MaxHostLength ? host : $"{host[..NodeAddressing.MaxHostLength]}…";
         return new(
             Failure.NotApplied(
                 ErrorCode.InvalidRequest,

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
+using GrainDb.Membership.Files;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Membership.Files;
 
 namespace GrainDb.Silo.Hosting;
 

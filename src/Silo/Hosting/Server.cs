@@ -1,14 +1,16 @@
 using System.Diagnostics;
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Membership;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
 using GrainDb.Silo.Telemetry;
-using GrainDb.Silo.Trust;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -160,9 +162,13 @@ public sealed class Server : IAsyncDisposable
             return _regions is null
                 ? NodePlan.For(_options, _size)
                 : NodePlan.For((EmbeddedOptions)_options, _regions, _addresses);
-        _memberLogs = LoggerFactory.Create(logging => logging.AddProcessLogging(_options, _configuration, _start));
+        _memberLogs = LoggerFactory.Create(logging =>
+        {
+            logging.AddProcessLogging(_options, _configuration, _start);
+            logging.Services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
+        });
         _readyLines.Cluster = (
-            _member = await GroupMember.StartAsync(node, TimeProvider.System, _memberLogs, shutdown)
+            _member = await GroupMember.StartAsync(node.Member, TimeProvider.System, _memberLogs, shutdown)
         ).Directory;
         return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }
@@ -355,7 +361,7 @@ public sealed class Server : IAsyncDisposable
         DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory, SecretFile.CreateDirectory);
         if (_options is SingleNodeOptions single)
             DataDirectories.RequirePermissions(single.Name, single.NodeDirectory);
-        Founding.RequireSameMembership(_options);
+        OwnMembership.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
             DataDirectories.RequireUsable(
                 Settings.NewAdminKey.Option!,

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Exit;
 using Microsoft.AspNetCore.Connections;

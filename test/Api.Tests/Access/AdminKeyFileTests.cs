@@ -1,6 +1,7 @@
 using GrainDb.Api.Access;
 using GrainDb.Api.Tests.Fakes;
 using GrainDb.Interfaces.Access;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Exit;
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Tests.Servers;

@@ -1,3 +1,4 @@
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;

@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;

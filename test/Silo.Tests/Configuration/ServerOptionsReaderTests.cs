@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;

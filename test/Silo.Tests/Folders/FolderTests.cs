@@ -17,14 +17,16 @@ public sealed class FolderTests
     [InlineData("Silo")]
     [InlineData("Cli")]
     [InlineData("Client")]
+    [InlineData("Membership")]
+    [InlineData("Orleans")]
     public void Each_folder_uses_only_those_that_the_architecture_lists_below_it(string project)
     {
         var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));
         var rows = ReadTable(project);
 
         Assert.NotEmpty(uses.All);
-        // The client's public types lie in its root for their namespace. They use its folders, which use them.
-        if (project != "Client")
+        // A library's public types lie in its root for their namespace. They use its folders, which use them.
+        if (project is not ("Client" or "Orleans"))
             Assert.True(uses.FindCycle() is [], string.Join('\n', uses.FindCycle()));
         Assert.Equal(uses.Folders.Order(StringComparer.Ordinal), rows.Keys.Order(StringComparer.Ordinal));
         string[] upwards =

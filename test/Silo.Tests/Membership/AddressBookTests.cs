@@ -1,4 +1,4 @@
-using GrainDb.Silo.Membership.Files;
+using GrainDb.Membership.Files;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

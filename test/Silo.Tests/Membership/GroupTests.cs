@@ -1,6 +1,7 @@
+using GrainDb.Membership;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
-using GrainDb.Silo.Membership.Wire;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

@@ -1,5 +1,6 @@
+using GrainDb.Membership;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

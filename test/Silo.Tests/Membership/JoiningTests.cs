@@ -1,11 +1,12 @@
 using System.Text;
 using System.Text.Json;
+using GrainDb.Membership;
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
-using GrainDb.Silo.Membership.Files;
-using GrainDb.Silo.Membership.Wire;
-using GrainDb.Silo.Trust;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 
@@ -189,9 +190,9 @@ public sealed class JoiningTests
             new ConfigurationBuilder().Build(),
             new Dictionary<string, string> { ["Data"] = members.Data }
         );
-        Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
+        Assert.Throws<StartRefusedException>(() => OwnMembership.RequireSameMembership(embedded));
         await members.StopAsync(await members.StartAsync("a"));
-        Assert.Throws<StartRefusedException>(() => Founding.RequireSameMembership(embedded));
+        Assert.Throws<StartRefusedException>(() => OwnMembership.RequireSameMembership(embedded));
         Assert.Throws<StartRefusedException>(() => Founding.Init(members.Data, TextWriter.Null, TimeProvider.System));
         Assert.Throws<StartRefusedException>(() =>
             Founding.Migrate(members.Data, "b", TextWriter.Null, TimeProvider.System)

@@ -1,7 +1,8 @@
 using GrainDb.Interfaces.Ring;
+using GrainDb.Membership.Leading;
+using GrainDb.Membership.Table;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.Membership.Leading;
-using GrainDb.Silo.Membership.Wire;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

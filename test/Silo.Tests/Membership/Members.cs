@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using GrainDb.Interfaces.Ring;
+using GrainDb.Membership;
+using GrainDb.Membership.Leading;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Membership;
-using GrainDb.Silo.Membership.Leading;
-using GrainDb.Silo.Membership.Wire;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -91,7 +91,7 @@ internal sealed class Members : IAsyncDisposable
             settings["Advertise"] = advertise;
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
         var member = await GroupMember.StartAsync(
-            options,
+            options.Member,
             time ?? TimeProvider.System,
             NullLoggerFactory.Instance,
             Token

@@ -1,7 +1,8 @@
+using GrainDb.Membership;
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership;
-using GrainDb.Silo.Membership.Files;
-using GrainDb.Silo.Membership.Wire;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

@@ -1,9 +1,10 @@
 using GrainDb.Interfaces.Ring;
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Leading;
+using GrainDb.Membership.Table;
+using GrainDb.Membership.Trust;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.Membership.Files;
-using GrainDb.Silo.Membership.Leading;
-using GrainDb.Silo.Membership.Wire;
-using GrainDb.Silo.Trust;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

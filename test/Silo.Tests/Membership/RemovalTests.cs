@@ -1,8 +1,9 @@
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Leading;
+using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
+using GrainDb.Membership.Wire;
 using GrainDb.Silo.Exit;
-using GrainDb.Silo.Membership.Files;
-using GrainDb.Silo.Membership.Leading;
-using GrainDb.Silo.Membership.Wire;
-using GrainDb.Silo.Trust;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

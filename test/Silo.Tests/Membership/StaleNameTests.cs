@@ -1,6 +1,6 @@
-using GrainDb.Silo.Membership;
-using GrainDb.Silo.Membership.Files;
-using GrainDb.Silo.Membership.Wire;
+using GrainDb.Membership;
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Wire;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;

@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using GrainDb.Silo.Trust;
+using GrainDb.Membership.Trust;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Processes;

@@ -1,0 +1,89 @@
+# shellcheck shell=bash
+# For comparisons: starts servers on loopback, with their files in $scratch, and ends them when the script ends.
+
+scratch=$(mktemp -d)
+declare -A group # the process ids under each name
+
+end_peers() {
+    local job
+    exec 2>/dev/null
+    for job in $(jobs -p); do
+        # PostgreSQL must end its children and free its shared memory.
+        if [ "$(cat "/proc/$job/comm")" = postgres ]; then kill -QUIT "$job"; else kill -KILL "$job"; fi || true
+    done
+    wait
+    rm -rf "$scratch"
+}
+trap end_peers EXIT
+trap 'exit 1' INT TERM
+
+start() { # name command...
+    "${@:2}" >>"$scratch/$1.log" 2>&1 </dev/null &
+    group[$1]+=" $!"
+}
+
+await() { # command...: until it succeeds
+    local until=$((SECONDS + 180))
+    until "$@" &>/dev/null; do
+        [ $SECONDS -lt $until ] || { tail -n 5 "$scratch"/*.log >&2; echo "waited in vain for: $*" >&2; exit 1; }
+        sleep 0.2
+    done
+}
+
+microseconds() { # name: the processor time of its processes and their children so far
+    { cat /proc/[0-9]*/stat 2>/dev/null || true; } | sed 's/ (.*) / /' |
+        awk -v ids="${group[$1]:-} " -v hertz="$(getconf CLK_TCK)" '
+        index(ids, " " $1 " ") || index(ids, " " $3 " ") { ticks += $13 + $14 + $15 + $16 }
+        END { printf "%.0f\n", ticks * 1e6 / hertz }'
+}
+
+median() { # file column
+    cut -d ' ' -f "$2" "$1" | sort -n | awk '{ value[NR] = $1 } END { print value[int((NR + 1) / 2)] }'
+}
+
+urls() { seq -s , -f 'http://127.0.0.1:%g' "$1" $(($1 + 2)); } # port: it and the next two
+
+start_graindb() { # name program port: three nodes, on this port and the next five
+    local node
+    for node in 0 1 2; do
+        start "$1" "$2" --node "n$node" --data "$scratch/$1" --membership "file:$scratch/$1/cluster" \
+            --bootstrap n0,n1,n2 --http "http://127.0.0.1:$(($3 + node))" --silo-port $(($3 + 3 + node)) \
+            --gateway-port 0
+    done
+    for node in 0 1 2; do await curl -fs "http://127.0.0.1:$(($3 + node))/health/ready"; done
+}
+
+sql() { psql -h 127.0.0.1 -p "$postgres_port" -U postgres -v ON_ERROR_STOP=1 -Atq "$@"; }
+
+start_postgres() { # port shared_buffers: a primary and two standbys. A commit waits for its own disk and for one more
+    local programs standby data=$scratch/postgres as=(env -C /)
+    programs=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
+    postgres_port=$1
+    mkdir "$data"
+    if [ $EUID = 0 ]; then
+        chmod o+x "$scratch" && chown postgres "$data"
+        as+=(setpriv --reuid=postgres --regid=postgres --clear-groups)
+    fi
+    "${as[@]}" "$programs/initdb" -D "$data/0" -U postgres -A trust -E UTF8 --no-locale >/dev/null
+    printf '%s\n' "listen_addresses = '127.0.0.1'" "unix_socket_directories = ''" "shared_buffers = $2" \
+        'max_connections = 300' 'max_wal_size = 4GB' 'wal_keep_size = 1GB' \
+        "synchronous_standby_names = 'ANY 1 (*)'" >>"$data/0/postgresql.conf"
+    start postgres "${as[@]}" "$programs/postgres" -D "$data/0" -p "$1"
+    await sql -c 'SELECT 1'
+    for standby in 1 2; do
+        "${as[@]}" "$programs/pg_basebackup" -h 127.0.0.1 -p "$1" -U postgres -D "$data/$standby" -R -c fast
+        start postgres "${as[@]}" "$programs/postgres" -D "$data/$standby" -p $(($1 + standby))
+    done
+    await sql -c "SELECT 1 / (count(*) = 2)::int FROM pg_stat_replication WHERE sync_state = 'quorum'"
+}
+
+start_redis() { # port: a primary and two replicas, each of which syncs every write
+    local node follows=()
+    for node in 0 1 2; do
+        mkdir "$scratch/redis$node"
+        start redis redis-server --bind 127.0.0.1 --port $(($1 + node)) --dir "$scratch/redis$node" --save '' \
+            --appendonly yes --appendfsync always --repl-diskless-sync-delay 0 "${follows[@]}"
+        follows=(--replicaof 127.0.0.1 "$1")
+        await redis-cli -p $(($1 + node)) ping
+    done
+}

@@ -1,0 +1,147 @@
+using GrainDb.Engine.Membership;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Ring;
+using GrainDb.Membership.Files;
+using GrainDb.Membership.Leading;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Membership;
+
+/// <summary>
+/// This node's replica of the group's value. Every node has one, which stays empty until a leader makes it a voter. One
+/// that breaks is opened again. One whose files are damaged or missing may have forgotten a promise, so it begins anew
+/// under another id, and the leader replaces the old voter.
+/// </summary>
+internal sealed class GroupReplica(
+    string node,
+    ClusterDirectory directory,
+    AddressBook addresses,
+    IReplicaTransport transport,
+    TimeSpan patience,
+    TimeProvider time,
+    ILogger logger
+) : IAsyncDisposable
+{
+    private static readonly TimeSpan ReopenPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CompactInterval = TimeSpan.FromMinutes(1);
+
+    private volatile ReplicatedValue? _value;
+    private volatile GroupLeader? _leader;
+    private TimeBudget _untilOpen = new(time, TimeSpan.Zero);
+    private TimeBudget _untilCompact = new(time, CompactInterval);
+
+    /// <summary>Null while its files cannot be used.</summary>
+    public ReplicatedValue? Value => _value;
+
+    /// <summary>Null unless this node leads the group.</summary>
+    public GroupLeader? Leader => _leader is { Value.IsOver: false } leader ? leader : null;
+
+    /// <summary>One caller at a time.</summary>
+    public async Task TickAsync(bool isLeaderKnown, Func<string, NodeState?> stateOf)
+    {
+        if (_value is { BrokenReason: { } reason })
+        {
+            MembershipLog.FilesFailed(logger, reason);
+            await DisposeAsync();
+        }
+
+        if (_value is null && _untilOpen.IsOver)
+        {
+            _untilOpen = new TimeBudget(time, ReopenPause);
+            _value = Open();
+        }
+
+        if (_value is not { } value)
+            return;
+        value.Tick(isLeaderKnown);
+        if (value.Leader != _leader?.Value)
+        {
+            _leader?.Dispose();
+            _leader = value.Leader is { } leading
+                ? new GroupLeader(leading, node, directory, addresses, patience, time, logger)
+                : null;
+        }
+
+        _leader?.Tick(stateOf);
+        if (_untilCompact.IsOver)
+        {
+            _untilCompact = new TimeBudget(time, CompactInterval);
+            _ = Task.Run(value.CompactAsync); // it waits for a majority, which needs the next ticks
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        var value = _value;
+        _value = null;
+        if (value is not null)
+            await value.DisposeAsync();
+        _leader?.Dispose();
+    }
+
+    private ReplicatedValue Open()
+    {
+        var damage = Directory.Exists(directory.ReplicaPath) ? "its id is missing" : null;
+        if (directory.Replica is { } known)
+        {
+            try
+            {
+                return
+                    Directory.Exists(directory.ReplicaPath)
+                    && directory.Files.ListFiles(directory.ReplicaPath).Count > 0
+                    ? Open(known)
+                    : throw new WalCorruptionException(directory.ReplicaPath, 0, "its files are missing");
+            }
+            catch (Exception exception)
+                when (exception is (WalCorruptionException and not UnknownFormatException) or InvalidDataException)
+            {
+                directory.Replica = null;
+                damage = exception.Message;
+            }
+        }
+
+        if (damage is not null)
+        {
+            var aside = directory.ReplicaPath + ".damaged";
+            if (Directory.Exists(directory.ReplicaPath))
+            {
+                if (Directory.Exists(aside))
+                    Directory.Delete(aside, recursive: true);
+                Directory.Move(directory.ReplicaPath, aside);
+            }
+
+            MembershipLog.Damaged(logger, aside, damage);
+        }
+
+        // Nobody hears the new id before its files exist and it is durable.
+        directory.Files.CreateDirectory(directory.ReplicaPath);
+        var identity = new ReplicaIdentity(Guid.NewGuid(), IsFirst: directory.Founding is not null);
+        var value = Open(identity);
+        try
+        {
+            directory.Replica = identity;
+            return value;
+        }
+        catch
+        {
+            _ = value.DisposeAsync().AsTask(); // it never led, so this only closes its files
+            throw;
+        }
+    }
+
+    private ReplicatedValue Open(ReplicaIdentity identity) =>
+        new(
+            new ReplicatedValueOptions(
+                new(node, identity.Id),
+                directory.ReplicaPath,
+                identity.IsFirst,
+                Guid.NewGuid,
+                static work => _ = Task.Run(work),
+                time
+            ),
+            directory.Files,
+            transport
+        );
+}

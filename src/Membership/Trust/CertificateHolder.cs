@@ -1,0 +1,26 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace GrainDb.Membership.Trust;
+
+/// <summary>Whom a node's certificate names.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="Incarnation">Its data directory; null if the node or the leader was of an earlier version.</param>
+/// <param name="IssuedAt">When the certificate was made, by the clock of the leader.</param>
+internal sealed record CertificateHolder(string Node, Guid? Incarnation, DateTimeOffset IssuedAt)
+{
+    /// <summary>The subject's attribute <c>serialNumber</c>, which has the incarnation.</summary>
+    public const string IncarnationOid = "2.5.4.5";
+
+    public static CertificateHolder Of(X509Certificate2 certificate)
+    {
+        var text = certificate
+            .SubjectName.EnumerateRelativeDistinguishedNames()
+            .FirstOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == IncarnationOid)
+            ?.GetSingleElementValue();
+        return new(
+            NodeCertificate.NodeOf(certificate),
+            Guid.TryParse(text, out var incarnation) ? incarnation : null,
+            new DateTimeOffset(certificate.NotAfter) - Authority.NodeLifetime
+        );
+    }
+}

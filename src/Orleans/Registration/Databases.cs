@@ -1,0 +1,87 @@
+using GrainDb.Client;
+using GrainDb.Providers.Rows;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace GrainDb.Providers.Registration;
+
+/// <summary>The databases of one host. Providers on the same one get the same <see cref="IRows"/>.</summary>
+internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? ownNode = null) : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, GrainDbClient> _clients = new(StringComparer.Ordinal);
+    private readonly Dictionary<GrainDbClient, ClientRows> _rows = [];
+    private readonly Dictionary<(IRows, string), Type> _uses = [];
+
+    /// <param name="provider">Names the provider in errors.</param>
+    /// <param name="options">Its settings.</param>
+    /// <exception cref="OrleansConfigurationException">A setting is wrong.</exception>
+    public RowTable Open(string provider, GrainDbProviderOptions options)
+    {
+        var retention = (options as GrainDbStorageOptions)?.Retention ?? RowTable.DefaultRetention;
+        if (retention < TimeSpan.FromMinutes(1) || retention > TimeSpan.FromDays(365))
+            throw Wrong(provider, $"Retention is {retention}; it must be from 1 minute to 365 days.");
+        if (string.IsNullOrEmpty(options.Keyspace))
+            throw Wrong(provider, "Keyspace is empty.");
+
+        lock (_gate)
+        {
+            var rows = Connect(provider, options);
+            if (options is GrainDbClusteringOptions && IsOwnNode(options))
+                throw Wrong(
+                    provider,
+                    "a silo's own node cannot keep the table that it needs for its start. "
+                        + "Give the ConnectionString of another cluster, or call UseGrainDbMembership."
+                );
+            if (
+                !_uses.TryAdd((rows, options.Keyspace), options.GetType())
+                && _uses[(rows, options.Keyspace)] != options.GetType()
+            )
+                throw Wrong(provider, $"a provider of another kind uses the keyspace '{options.Keyspace}'.");
+            return new(rows, options.Keyspace, cluster.Value.ServiceId, retention);
+        }
+    }
+
+    public static OrleansConfigurationException Wrong(string provider, string problem) =>
+        new($"GrainDb {provider}: {problem}");
+
+    public void Dispose()
+    {
+        foreach (var client in _clients.Values)
+            client.Dispose();
+    }
+
+    private bool IsOwnNode(GrainDbProviderOptions options) =>
+        options.Client is null
+        && (
+            options.ConnectionString is null
+            || GrainDbClientOptions
+                .Parse(options.ConnectionString)
+                .Endpoints.Any(endpoint =>
+                    Uri.TryCreate(endpoint, UriKind.Absolute, out var uri)
+                    && uri.IsLoopback
+                    && uri.Port == ownNode?.HttpPort
+                )
+        );
+
+    private IRows Connect(string provider, GrainDbProviderOptions options)
+    {
+        var client = options.Client;
+        if (client is null && options.ConnectionString is { } text && !_clients.TryGetValue(text, out client))
+        {
+            try
+            {
+                _clients[text] = client = new GrainDbClient(text);
+            }
+            catch (ArgumentException exception)
+            {
+                throw Wrong(provider, $"the ConnectionString is wrong. {exception.Message}");
+            }
+        }
+
+        if (client is null)
+            return ownNode
+                ?? throw Wrong(provider, "it has no ConnectionString, and this host has no node (AddGrainDb).");
+        return _rows.TryGetValue(client, out var rows) ? rows : _rows[client] = new(client);
+    }
+}

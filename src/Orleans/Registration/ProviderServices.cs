@@ -1,0 +1,133 @@
+using GrainDb.Providers.Clustering;
+using GrainDb.Providers.Reminders;
+using GrainDb.Providers.Storage;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Messaging;
+using Orleans.Providers;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+
+namespace GrainDb.Providers.Registration;
+
+/// <summary>Registers the providers. A second registration of one adds to its settings.</summary>
+internal static class ProviderServices
+{
+    private const string Reminders = "reminders";
+
+    public static Action<GrainDbProviderOptions> On(string connectionString)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
+        return options => options.ConnectionString = connectionString;
+    }
+
+    public static OptionsBuilder<GrainDbStorageOptions> AddStorage(IServiceCollection services, string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var provider = $"grain storage '{name}'";
+        services.TryAddSingleton<Databases>();
+        services.TryAddEnumerable(
+            ServiceDescriptor.Transient<
+                IPostConfigureOptions<GrainDbStorageOptions>,
+                DefaultStorageProviderSerializerOptionsConfigurator<GrainDbStorageOptions>
+            >()
+        );
+        Add(host => new StateRows(
+            host.GetRequiredService<Databases>().Open(provider, OptionsOf(host)),
+            OptionsOf(host).GrainStorageSerializer
+        ));
+        Add(host => new StateMigration(
+            Get<StateRows>(host),
+            OldStorage(host),
+            host.GetRequiredService<IActivatorProvider>()
+        ));
+        Add(host => new GrainDbGrainStorage(Get<StateRows>(host), Get<StateMigration>(host), host));
+        Add<IGrainStorage>(Get<GrainDbGrainStorage>);
+        Add<IGrainStateMigration>(Get<StateMigration>);
+        Add<IGrainStateHistory>(host => new StateHistory(Get<StateRows>(host)));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get<GrainDbGrainStorage>);
+        if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
+            services
+                .AddSingleton(Get<IGrainStorage>)
+                .AddSingleton(Get<IGrainStateHistory>)
+                .AddSingleton(Get<IGrainStateMigration>);
+        return services.AddOptions<GrainDbStorageOptions>(name);
+
+        void Add<T>(Func<IServiceProvider, T> create)
+            where T : class => services.AddKeyedSingleton(name, (host, _) => create(host));
+
+        T Get<T>(IServiceProvider host)
+            where T : class => host.GetRequiredKeyedService<T>(name);
+
+        GrainDbStorageOptions OptionsOf(IServiceProvider host) => host.GetOptionsByName<GrainDbStorageOptions>(name);
+
+        IGrainStorage? OldStorage(IServiceProvider host) =>
+            OptionsOf(host).MigrateFrom is not { Length: > 0 } old
+                ? null
+                : (old == name ? null : host.GetKeyedService<IGrainStorage>(old))
+                    ?? throw Databases.Wrong(provider, $"MigrateFrom is '{old}'; it must name another grain storage.");
+    }
+
+    public static OptionsBuilder<GrainDbReminderOptions> AddReminders(IServiceCollection services)
+    {
+        var earlier = services.LastOrDefault(service =>
+            service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService
+        );
+        services.AddReminders();
+        services.TryAddSingleton<Databases>();
+        services.TryAddSingleton(host =>
+        {
+            var options = host.GetRequiredService<IOptions<GrainDbReminderOptions>>().Value;
+            if (options.Migrate && earlier is null)
+                throw Databases.Wrong(Reminders, "Migrate needs another reminder service, registered before this one.");
+            return new GrainDbReminderTable(
+                host.GetRequiredService<Databases>().Open(Reminders, options),
+                options.Migrate ? () => Create(earlier!, host) : null,
+                host.GetRequiredService<ILogger<GrainDbReminderTable>>(),
+                host.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
+            );
+        });
+        services.AddSingleton<IReminderTable>(host => host.GetRequiredService<GrainDbReminderTable>());
+        services.AddSingleton<IConfigurationValidator, ReminderCheck>();
+        return services.AddOptions<GrainDbReminderOptions>();
+    }
+
+    public static OptionsBuilder<GrainDbClusteringOptions> AddMembership(IServiceCollection services) =>
+        AddTable(services.AddSingleton<IMembershipTable>(host => host.GetRequiredService<GrainDbMembershipTable>()));
+
+    public static OptionsBuilder<GrainDbClusteringOptions> AddGateways(IServiceCollection services) =>
+        AddTable(services.AddSingleton<IGatewayListProvider, GrainDbGatewayList>());
+
+    private static OptionsBuilder<GrainDbClusteringOptions> AddTable(IServiceCollection services)
+    {
+        services.TryAddSingleton<Databases>();
+        services.TryAddSingleton(host => new GrainDbMembershipTable(
+            host.GetRequiredService<Databases>()
+                .Open("clustering", host.GetRequiredService<IOptions<GrainDbClusteringOptions>>().Value),
+            host.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId
+        ));
+        return services.AddOptions<GrainDbClusteringOptions>();
+    }
+
+    private static IReminderTable Create(ServiceDescriptor table, IServiceProvider host) =>
+        (IReminderTable)(
+            table.ImplementationInstance
+            ?? table.ImplementationFactory?.Invoke(host)
+            ?? ActivatorUtilities.CreateInstance(host, table.ImplementationType!)
+        );
+
+    /// <summary>The last registration wins, so the application would stay on its old table without a word.</summary>
+    private sealed class ReminderCheck(IOptions<GrainDbReminderOptions> options, IReminderTable table)
+        : IConfigurationValidator
+    {
+        public void ValidateConfiguration()
+        {
+            if (options.Value.Migrate && table is not GrainDbReminderTable)
+                throw Databases.Wrong(Reminders, $"for Migrate, register {table.GetType().Name} before GrainDb.");
+        }
+    }
+}

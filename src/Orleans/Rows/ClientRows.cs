@@ -1,0 +1,142 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Client;
+
+namespace GrainDb.Providers.Rows;
+
+/// <summary>Rows over HTTP. The client repeats a write under its idempotency key.</summary>
+internal sealed class ClientRows(GrainDbClient client) : IRows
+{
+    private const int PageRows = 1000;
+
+    public Task CreateKeyspaceAsync(string keyspace, TimeSpan retention, CancellationToken cancellationToken) =>
+        CallAsync(async () =>
+        {
+            await client.CreateKeyspaceWithRetentionAsync(keyspace, retention, cancellationToken);
+            return true;
+        });
+
+    public async ValueTask<Row?> GetAsync(
+        string keyspace,
+        string key,
+        string? asOf,
+        CancellationToken cancellationToken
+    )
+    {
+        var rows = client.Keyspace(keyspace);
+        var entry = await CallAsync(() =>
+            asOf is null ? rows.GetAsync(key, cancellationToken) : rows.GetAsOfAsync(key, asOf, cancellationToken)
+        );
+        return entry is null ? null : new Row(key, entry.Value, entry.Version);
+    }
+
+    public async IAsyncEnumerable<RowPage> ScanAsync(
+        string keyspace,
+        string start,
+        string end,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        string? cursor = null;
+        do
+        {
+            var page = await CallAsync(() =>
+                client
+                    .Keyspace(keyspace)
+                    .ScanPageAsync(KeyRange.Between(start, end), PageRows, cursor, cancellationToken)
+            );
+            yield return new(
+                [.. page.Items.Select(entry => new Row(entry.Key.ToString(), entry.Value, entry.Version))],
+                page.ReadTimestamp
+            );
+            cursor = page.Cursor;
+        } while (cursor is not null);
+    }
+
+    public Task<string?> WriteAsync(RowWrite write, CancellationToken cancellationToken)
+    {
+        var rows = client.Keyspace(write.Keyspace);
+        return CallAsync(async () =>
+            (write.Value, write.Expected) switch
+            {
+                ({ } value, null) => await rows.PutAsync(write.Key, value, ttl: null, cancellationToken),
+                ({ } value, RowVersion.Absent) => await rows.TryAddAsync(
+                    write.Key,
+                    value,
+                    ttl: null,
+                    cancellationToken
+                ),
+                ({ } value, var version) => await rows.TryUpdateAsync(
+                    write.Key,
+                    value,
+                    version,
+                    ttl: null,
+                    cancellationToken
+                ),
+                (null, null or RowVersion.Absent) => await TransactAsync([write], cancellationToken),
+                (null, var version) => await rows.TryDeleteAsync(write.Key, version, cancellationToken) ? "" : null,
+            }
+        );
+    }
+
+    public async Task<string?> TransactAsync(IReadOnlyList<RowWrite> writes, CancellationToken cancellationToken)
+    {
+        var request = new TransactionRequest();
+        foreach (var (keyspace, key, value, expected) in writes)
+        {
+            var rows = client.Keyspace(keyspace);
+            if (expected == RowVersion.Absent)
+                request.CheckExists(rows, key, exists: false);
+            else if (expected is not null)
+                request.CheckVersion(rows, key, expected);
+
+            if (value is { } bytes)
+                request.Put(rows, key, bytes);
+            else
+                request.Delete(rows, key);
+        }
+
+        var result = await CallAsync(() => client.TransactAsync(request, cancellationToken));
+        return result.IsCommitted ? result.Version : null;
+    }
+
+    public IAsyncEnumerable<(string Version, Blob? Value)> HistoryAsync(
+        string keyspace,
+        string key,
+        CancellationToken cancellationToken
+    ) =>
+        EachAsync(client.Keyspace(keyspace).HistoryAsync(key, cancellationToken))
+            .Select(each => (each.Version, each.IsDeleted ? default(Blob?) : each.Value));
+
+    public IAsyncEnumerable<Row> WatchAsync(
+        string keyspace,
+        string prefix,
+        string snapshot,
+        CancellationToken cancellationToken
+    ) =>
+        EachAsync(client.Keyspace(keyspace).WatchAsync(prefix, snapshot, cancellationToken))
+            .Where(change => !change.IsDeleted)
+            .Select(change => new Row(change.Key.ToString(), change.Value, change.Version));
+
+    private static async IAsyncEnumerable<T> EachAsync<T>(IAsyncEnumerable<T> source)
+    {
+        await using var items = source.GetAsyncEnumerator();
+        while (await CallAsync(() => items.MoveNextAsync().AsTask()))
+            yield return items.Current;
+    }
+
+    /// <summary>Orleans cannot send the client's exception to a caller, not even as an inner one.</summary>
+    private static async Task<T> CallAsync<T>(Func<Task<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (GrainDbException exception)
+        {
+            throw new GrainDbStorageException(exception.Code, exception.Outcome, exception.Message)
+            {
+                IsTemporary = exception.Failure.IsTemporary,
+            };
+        }
+    }
+}

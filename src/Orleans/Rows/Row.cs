@@ -1,0 +1,13 @@
+using GrainDb.Client;
+
+namespace GrainDb.Providers.Rows;
+
+internal sealed record Row(string Key, Blob Value, string Version);
+
+internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot);
+
+/// <param name="Keyspace">The keyspace.</param>
+/// <param name="Key">The key.</param>
+/// <param name="Value">Null to delete the row.</param>
+/// <param name="Expected">The version that the row must have, or <see cref="RowVersion.Absent"/>; null for any.</param>
+internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string? Expected);

@@ -1,0 +1,158 @@
+using GrainDb.Providers.Rows;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+
+namespace GrainDb.Providers.Storage;
+
+/// <summary>One row for each state, written only if it still has the version that the grain knows.</summary>
+internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migration, IServiceProvider services)
+    : IGrainStorage,
+        ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly RowTable _table = states.Table;
+    private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
+
+    public IRows Database => _table.Database;
+
+    /// <summary>The services of its silo.</summary>
+    public IServiceProvider Services => services;
+
+    public void Participate(ISiloLifecycle observer) =>
+        observer.Subscribe(nameof(GrainDbGrainStorage), ServiceLifecycleStage.ApplicationServices, _table.StartAsync);
+
+    public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public async Task ReadStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        var row = await ReadAsync<T>(stateName, grainId, cancellationToken);
+        var exists = StateRows.IsState(row?.Value);
+        grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
+        (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
+    }
+
+    public async Task WriteStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        var outbox = Outbox.Take();
+        try
+        {
+            var write = _table.Put(
+                states.KeyOf(grainId, stateName),
+                states.Encode(grainState.State),
+                Expected(grainState)
+            );
+            grainState.ETag = await CommitAsync(
+                stateName,
+                grainId,
+                outbox is null ? [write] : [write, await outbox(cancellationToken)],
+                cancellationToken
+            );
+            grainState.RecordExists = true;
+        }
+        catch when (outbox is not null)
+        {
+            grainState.ETag = Outbox.MustRead;
+            throw;
+        }
+    }
+
+    public async Task ClearStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        var (key, expected) = (states.KeyOf(grainId, stateName), Expected(grainState));
+        if (expected == RowVersion.Absent)
+        {
+            var row = await ReadAsync<T>(stateName, grainId, cancellationToken);
+            grainState.ETag = StateRows.IsState(row?.Value)
+                ? throw Conflict(stateName, grainId, expected)
+                : row?.Version;
+        }
+        else if (migration.IsOn)
+            grainState.ETag = await CommitAsync(
+                stateName,
+                grainId,
+                [_table.Put(key, StateRows.Cleared, expected)],
+                cancellationToken
+            );
+        else
+        {
+            await CommitAsync(stateName, grainId, [_table.Delete(key, expected)], cancellationToken);
+            grainState.ETag = null;
+        }
+
+        (grainState.State, grainState.RecordExists) = (NewState<T>(), false);
+    }
+
+    private static string Expected<T>(IGrainState<T> state) =>
+        string.IsNullOrEmpty(state.ETag) ? RowVersion.Absent : state.ETag;
+
+    private static string Describe(string stateName, GrainId grain) => $"State '{stateName}' of grain {grain}";
+
+    private static InconsistentStateException Conflict(string stateName, GrainId grain, string? expected) =>
+        new(
+            Describe(stateName, grain)
+                + (
+                    expected == Outbox.MustRead
+                        ? " must be read again, because a write with events has failed."
+                        : " has changed since this activation read or wrote it."
+                ),
+            storedEtag: null,
+            expected
+        );
+
+    private T NewState<T>() => _activators.GetActivator<T>().Create();
+
+    private async ValueTask<Row?> ReadAsync<T>(string stateName, GrainId grain, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await migration.ReadAsync<T>(grain, stateName, cancellationToken);
+        }
+        catch (GrainDbStorageException exception)
+        {
+            throw exception.About(Describe(stateName, grain));
+        }
+    }
+
+    /// <summary>
+    /// After an unknown outcome the grain keeps its ETag. So if the write took effect, the next one conflicts.
+    /// </summary>
+    private async Task<string> CommitAsync(
+        string stateName,
+        GrainId grain,
+        RowWrite[] writes,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await _table.CommitAsync(writes, cancellationToken)
+                ?? throw Conflict(stateName, grain, writes[0].Expected);
+        }
+        catch (GrainDbStorageException exception)
+        {
+            throw exception.About($"{Describe(stateName, grain)}, of {writes[0].Value?.Bytes.Length ?? 0} bytes");
+        }
+    }
+}

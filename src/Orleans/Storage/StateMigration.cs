@@ -1,0 +1,58 @@
+using GrainDb.Providers.Rows;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+
+namespace GrainDb.Providers.Storage;
+
+/// <summary>
+/// Reads a state's row, and first copies it from the old storage if there is one. That is never written.
+/// </summary>
+internal sealed class StateMigration(StateRows states, IGrainStorage? old, IActivatorProvider activators)
+    : IGrainStateMigration
+{
+    private const int CopiesAtOnce = 16;
+
+    public bool IsOn => old is not null;
+
+    public async ValueTask<Row?> ReadAsync<T>(GrainId grain, string stateName, CancellationToken cancellationToken)
+    {
+        var (table, key) = (states.Table, states.KeyOf(grain, stateName));
+        var row = await table.GetAsync(key, cancellationToken);
+        if (row is not null || old is null)
+            return row;
+
+        var state = new GrainState<T>(activators.GetActivator<T>().Create());
+        await old.ReadStateAsync(stateName, grain, state, cancellationToken);
+        if (!state.RecordExists)
+            return null;
+
+        var value = states.Encode(state.State);
+        return await table.CommitAsync([table.Put(key, value, RowVersion.Absent)], cancellationToken) is { } version
+            ? new Row(key, value, version)
+            : await table.GetAsync(key, cancellationToken);
+    }
+
+    public async Task<long> CopyAsync<T>(
+        IEnumerable<GrainId> grainIds,
+        string stateName,
+        CancellationToken cancellationToken = default
+    )
+    {
+        if (!IsOn)
+            throw new InvalidOperationException(
+                $"This grain storage has no {nameof(GrainDbStorageOptions.MigrateFrom)}."
+            );
+
+        long found = 0;
+        await Parallel.ForEachAsync(
+            grainIds,
+            new ParallelOptions { MaxDegreeOfParallelism = CopiesAtOnce, CancellationToken = cancellationToken },
+            async (grain, token) =>
+            {
+                if (StateRows.IsState((await ReadAsync<T>(grain, stateName, token))?.Value))
+                    Interlocked.Increment(ref found);
+            }
+        );
+        return found;
+    }
+}

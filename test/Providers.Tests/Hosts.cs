@@ -1,0 +1,133 @@
+using System.Net;
+using GrainDb.Membership;
+using GrainDb.Providers.Rows;
+using GrainDb.Providers.Storage;
+using GrainDb.Server;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Storage;
+using Xunit;
+
+[assembly: AssemblyFixture(typeof(GrainDb.Providers.Tests.Hosts))]
+
+namespace GrainDb.Providers.Tests;
+
+public enum Way
+{
+    Network,
+    OwnNode,
+}
+
+/// <summary>
+/// One application twice: in a silo that holds a node, and in another cluster's silo that calls that node.
+/// </summary>
+public sealed class Hosts : IAsyncLifetime
+{
+    private readonly TemporaryDirectory _data = new();
+    private readonly Dictionary<Way, RunningHost> _silos = [];
+    private readonly int _httpPort = TestPorts.Take();
+
+    public static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public string Connection => $"http://127.0.0.1:{_httpPort};Timeout=60";
+
+    public IServiceProvider this[Way way] => _silos[way].Services;
+
+    public static string NewName() => Guid.NewGuid().ToString("N");
+
+    public static IHost Build(Action<ISiloBuilder> configure, params string[] settings)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new() { Args = settings });
+        builder.ConfigureContainer(
+            new DefaultServiceProviderFactory(new() { ValidateOnBuild = true, ValidateScopes = true })
+        );
+        builder.Services.AddSingleton<Heard>();
+        return builder
+            .UseOrleans(silo =>
+                configure(
+                    silo.ConfigureEndpoints(IPAddress.Loopback, TestPorts.Take(), TestPorts.Take())
+                        .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Hanging.Limit)
+                        .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.Zero)
+                )
+            )
+            .Build();
+    }
+
+    public T Grain<T>(Way way, string? key = null)
+        where T : IGrainWithStringKey => this[way].GetRequiredService<IGrainFactory>().GetGrain<T>(key ?? NewName());
+
+    /// <summary>Rows that no silo and no other test uses.</summary>
+    internal RowTable NewTable(Way way) =>
+        new(
+            ((GrainDbGrainStorage)this[way].GetRequiredService<IGrainStorage>()).Database,
+            "default",
+            NewName(),
+            RowTable.DefaultRetention
+        );
+
+    public async ValueTask InitializeAsync()
+    {
+        Founding.Init(_data.Path, TextWriter.Null, TimeProvider.System);
+        await StartAsync(Way.OwnNode, connection: null, silo =>
+            silo.AddGrainDb(node =>
+                    (node.Node, node.DataDirectory, node.HttpPort, node.Timeout) = (
+                        "a",
+                        _data.Path,
+                        _httpPort,
+                        TimeSpan.FromSeconds(60)
+                    )
+                )
+                .UseGrainDbMembership(group => group.ClusterPort = TestPorts.Take())
+                .UseGrainDbProviders()
+        );
+        await this[Way.OwnNode].GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(Token);
+        await StartAsync(Way.Network, Connection, silo => silo.UseGrainDbProviders(Connection));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var silo in _silos.Values.Reverse())
+            await silo.DisposeAsync();
+        _data.Dispose();
+    }
+
+    private async Task StartAsync(Way way, string? connection, Func<ISiloBuilder, ISiloBuilder> add) =>
+        _silos[way] = await RunningHost.StartAsync(
+            Build(
+                silo =>
+                    add(silo)
+                        .AddMemoryGrainStorage("old")
+                        .AddGrainDbGrainStorage("new", options =>
+                            (options.ConnectionString, options.MigrateFrom) = (connection, "old")
+                        )
+                        .AddGrainDbStreams("events", options => options.ConnectionString = connection)
+                        .AddMemoryStreams("memory")
+                        .AddLogStorageBasedLogConsistencyProvider()
+                        .AddStateStorageBasedLogConsistencyProvider()
+                        .UseTransactions()
+                        .Configure<TransactionalStateOptions>(options =>
+                            options.LockTimeout = options.PrepareTimeout = Hanging.Limit
+                        ),
+                $"Orleans:ServiceId={way}"
+            )
+        );
+}
+
+internal sealed class RunningHost(IHost host) : IAsyncDisposable
+{
+    public IServiceProvider Services => host.Services;
+
+    public IGrainFactory Grains => Services.GetRequiredService<IGrainFactory>();
+
+    public static async Task<RunningHost> StartAsync(IHost host)
+    {
+        await host.StartAsync(Token).WaitAsync(Hanging.Limit, Token);
+        return new(host);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await host.StopAsync(Token).WaitAsync(Hanging.Limit, Token);
+        host.Dispose();
+    }
+}

@@ -1,0 +1,76 @@
+// An Orleans application for the fault tests of the providers and for deploy/compare-providers.sh.
+using System.Net;
+using GrainDb.OrleansApp;
+using GrainDb.Server;
+using Orleans.Configuration;
+
+var builder = WebApplication.CreateSlimBuilder(args);
+var settings = builder.Configuration;
+builder
+    .Logging.SetMinimumLevel(LogLevel.Warning)
+    .AddFilter("Orleans.Messaging", LogLevel.Critical)
+    .AddSimpleConsole(format => (format.SingleLine, format.TimestampFormat) = (true, "HH:mm:ss.fff "));
+builder.UseOrleans(silo =>
+{
+    var (port, connection) = (settings.GetValue<int>("SiloPort"), settings["Connection"]!);
+    silo.ConfigureEndpoints(IPAddress.Loopback, port, gatewayPort: 0);
+    _ = settings["Provider"] switch
+    {
+        "own" => silo.AddGrainDb(settings.Bind).UseGrainDbMembership(settings.Bind).UseGrainDbProviders(),
+        "graindb" => silo.UseGrainDbProviders(connection),
+        "postgres" => silo.UseLocalhostClustering(port, gatewayPort: 0)
+            .AddAdoNetGrainStorageAsDefault(options =>
+                (options.Invariant, options.ConnectionString) = ("Npgsql", connection)
+            ),
+        "redis" => silo.UseLocalhostClustering(port, gatewayPort: 0)
+            .AddRedisGrainStorageAsDefault(options =>
+                options.ConfigurationOptions = StackExchange.Redis.ConfigurationOptions.Parse(connection)
+            ),
+        _ => throw new InvalidOperationException("--Provider must be own, graindb, postgres or redis"),
+    };
+    if (!settings.GetValue<bool>("Faults"))
+        return;
+
+    silo.AddGrainDbStreams(Counter.Streams, options => options.ConnectionString = connection)
+        .Configure<ReminderOptions>(options =>
+            (options.MinimumReminderPeriod, options.RefreshReminderListPeriod) = (
+                Counter.Period,
+                TimeSpan.FromMinutes(1)
+            )
+        )
+        .Configure<ClusterMembershipOptions>(options =>
+            (options.ProbeTimeout, options.MaxProbeTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3))
+        );
+});
+
+var app = builder.Build();
+var grains = app.Services.GetRequiredService<IGrainFactory>();
+app.MapGet("/ready", async () =>
+    app.Services.GetService<LocalDatabase>() is { } db && await db.WhyNotReadyAsync() is { } reason
+        ? Results.Problem(reason)
+        : Results.Ok()
+);
+app.MapGet("/silos", (IClusterMembershipService cluster) =>
+    cluster.CurrentSnapshot.Members.Values.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.Name)
+);
+app.MapPost("/counters/{id}/{operation:long}", (string id, long operation, bool publish) =>
+    AnswerAsync(grains.GetGrain<ICounter>(id).CountAsync(operation, publish))
+);
+app.MapPost("/counters/{id}/reminder", (string id) => grains.GetGrain<ICounter>(id).RemindAsync());
+app.MapGet("/counters/{id}", (string id) => AnswerAsync(grains.GetGrain<ICounter>(id).ReadAsync()));
+app.MapGet("/listeners/{id}", (string id) => AnswerAsync(grains.GetGrain<IListener>(id).ReadAsync()));
+using var load = new Load(grains, settings);
+app.MapPost("/load/{work}", load.RunAsync);
+await app.RunAsync();
+
+static async Task<IResult> AnswerAsync<T>(Task<T> call)
+{
+    try
+    {
+        return Results.Json(await call);
+    }
+    catch (Exception exception)
+    {
+        return Results.Text(exception.GetType().Name, statusCode: StatusCodes.Status503ServiceUnavailable);
+    }
+}
