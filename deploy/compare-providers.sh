@@ -7,6 +7,7 @@
 # one silo with 64 callers and 10 048 grains. The side `own` is three silos that hold the nodes and share the callers.
 # The work `bare` is TryUpdateAsync without grains. Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM
 # (20) seconds. SIZES (256 16384), SIDES (postgres graindb own redis), BASE_PORT (28800), CONFIGURATION (Release).
+# The Redis provider waits for no replica. Only `own` has TLS between its nodes.
 # Needs Debian's postgresql and redis-server. Exit codes: 0 done, 2 wrong use, any other: something failed.
 set -euo pipefail
 
@@ -42,8 +43,8 @@ for side in "${sides[@]}"; do
         postgres)
             start_postgres $((base + 6)) 1GB
             for part in Main Persistence; do sql -f "$(find "$1" -name "PostgreSQL-$part.sql" -print -quit)"; done
-            start_silo postgres \
-                "Connection=Host=127.0.0.1;Port=$postgres_port;Username=postgres;Max Auto Prepare=10"
+            tuning="Max Auto Prepare=10;No Reset On Close=true"
+            start_silo postgres "Connection=Host=127.0.0.1;Port=$postgres_port;Username=postgres;$tuning"
             ;;
         redis)
             start_redis $((base + 9))

@@ -100,6 +100,17 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbDiskFull",instance="a"}', value: 1 }]
 
+  - name: RunDamaged fires; damage that is repaired does not
+    interval: 1m
+    input_series:
+      - { series: 'graindb_runs_damaged{job="graindb",instance="a"}', values: 1x20 }
+      - { series: 'graindb_runs_damaged{job="graindb",instance="b"}', values: 1x5 0x15 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbRunDamaged",instance="a"}', value: 1 }]
+
   - name: MemoryFull fires; a node with room does not
     interval: 1m
     input_series:

@@ -90,6 +90,14 @@ groups:
           summary: "At this rate the disk of {{ $labels.instance }} is full within six hours"
           description: See docs/operations/disks.md#a-full-disk
 
+      - alert: GrainDbRunDamaged
+        expr: max by (job, instance) (graindb_runs_damaged) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A damaged file of {{ $labels.instance }} has not been repaired"
+          description: See docs/operations/disks.md#runs
+
       - alert: GrainDbMemoryFull
         expr: max by (job, instance) (graindb_memory_full) > 0
         labels: { severity: critical }

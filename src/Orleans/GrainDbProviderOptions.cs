@@ -12,7 +12,11 @@ public abstract class GrainDbProviderOptions
     /// equal strings share one client.
     /// </summary>
     [Redact]
-    public string? ConnectionString { get; set; }
+    public string? ConnectionString
+    {
+        get;
+        set => (field, Client) = (value, null);
+    }
 
     /// <summary>A strong keyspace. The provider creates it if it is missing.</summary>
     public string Keyspace { get; set; }

@@ -10,7 +10,11 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     /// How long earlier states can be read: 1 minute to 365 days, 10 minutes by default. It counts only when the
     /// provider creates the keyspace.
     /// </summary>
-    public TimeSpan Retention { get; set; } = RowTable.DefaultRetention;
+    public TimeSpan Retention
+    {
+        get => GivenRetention ?? RowTable.DefaultRetention;
+        set => GivenRetention = value;
+    }
 
     /// <summary>Turns states into bytes. By default it is that of the silo, which writes JSON.</summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
@@ -20,4 +24,6 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     /// first read. Nobody may write to that storage any more.
     /// </summary>
     public string? MigrateFrom { get; set; }
+
+    internal TimeSpan? GivenRetention { get; private set; }
 }

@@ -50,7 +50,7 @@ public static class GrainDbMembership
             ? null
             : Parse(nameof(options.Advertise), options.Advertise, OwnHost.Resolve);
         if (host is not null)
-            silo.Configure<EndpointOptions>(endpoints => endpoints.AdvertisedIPAddress = host.Address);
+            silo.Services.PostConfigure<EndpointOptions>(endpoints => endpoints.AdvertisedIPAddress = host.Address);
 
         HostedMember? hosted = null;
         silo.Services.AddSingleton(services => hosted = Create(options, host, services));
@@ -80,7 +80,7 @@ public static class GrainDbMembership
     {
         var node = services.GetService<NodeOptions>()
             ?? throw new OrleansConfigurationException($"{nameof(UseGrainDbMembership)} needs AddGrainDb");
-        if (services.GetRequiredService<IMembershipTable>() is not GroupMembershipTable)
+        if (services.GetServices<IMembershipTable>().Any(table => table is not GroupMembershipTable))
             throw new OrleansConfigurationException(
                 $"{nameof(UseGrainDbMembership)} replaces the clustering provider; remove that"
             );

@@ -1,6 +1,7 @@
 using GrainDb.Providers.Queues;
 using GrainDb.Providers.Storage;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Core;
 using Orleans.Streams;
 
 namespace GrainDb.Providers;
@@ -25,6 +26,14 @@ public static class StatePublishing
         params IEnumerable<TEvent> events
     ) => state.WriteStateAndPublishAsync(stream, events, CancellationToken.None);
 
+    /// <summary>The same for one event, with a token.</summary>
+    public static Task WriteStateAndPublishAsync<TState, TEvent>(
+        this IPersistentState<TState> state,
+        IAsyncStream<TEvent> stream,
+        TEvent item,
+        CancellationToken cancellationToken
+    ) => state.WriteStateAndPublishAsync(stream, events: [item], cancellationToken);
+
     /// <summary>The same with a token. A cancelled write can still take effect.</summary>
     public static Task WriteStateAndPublishAsync<TState, TEvent>(
         this IPersistentState<TState> state,
@@ -41,10 +50,14 @@ public static class StatePublishing
             storage?.Services.GetKeyedService<IQueueAdapterFactory>(stream.ProviderName) is not QueueAdapter queues
             || queues.Database != storage.Database
         )
+        {
+            if (storage is not null)
+                ((StateStorageBridge<TState>)state).Etag = Outbox.MustRead;
             throw new InvalidOperationException(
                 $"The state's storage and the stream provider '{stream.ProviderName}' must both be of GrainDb, "
                     + "with equal connection strings or on the silo's own node."
             );
+        }
 
         // The events can change after this call. If they cannot be serialized, the write must still fail in its turn.
         var row = queues.EncodeAsync(

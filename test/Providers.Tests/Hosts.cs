@@ -58,10 +58,7 @@ public sealed class Hosts : IAsyncLifetime
 
     /// <summary>Rows that no silo and no other test uses.</summary>
     internal RowTable NewTable(Way way) =>
-        new(
-            ((GrainDbGrainStorage)this[way].GetRequiredService<IGrainStorage>()).Database,
-            "default",
-            NewName(),
+        new(((GrainDbGrainStorage)this[way].GetRequiredService<IGrainStorage>()).Database, "default", NewName(), () =>
             RowTable.DefaultRetention
         );
 

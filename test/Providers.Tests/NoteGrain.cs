@@ -59,6 +59,14 @@ public sealed class NoteGrain([PersistentState("note")] IPersistentState<Note> n
 
     public Task WriteAtTheEndAsync(string text) => Task.FromResult(_lastWords = text);
 
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        if (ServiceProvider.GetKeyedService<IStreamProvider>("events") is null)
+            return;
+        foreach (var handle in await StreamOf("events").GetAllSubscriptionHandles())
+            await handle.ResumeAsync((each, _) => HearAsync($"{each}"));
+    }
+
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
         _lastWords is null ? Task.CompletedTask : WriteAsync(_lastWords);
 

@@ -27,6 +27,7 @@ public sealed class RegistrationTests(Hosts hosts)
                     .. shared,
                     .. Section("Reminders", "ServiceKey=mine"),
                     .. Section("GrainStorage:Default", "ServiceKey=db", "Keyspace=configured", "Retention=02:00:00"),
+                    .. Section("GrainStorage:Another", "ServiceKey=db", "Keyspace=configured"),
                 ]
             )
         );
@@ -127,7 +128,7 @@ public sealed class RegistrationTests(Hosts hosts)
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task An_eventual_keyspace_is_refused(Way way)
     {
-        var table = new RowTable(hosts.NewTable(way).Database, "cache", "app", RowTable.DefaultRetention);
+        var table = new RowTable(hosts.NewTable(way).Database, "cache", "app", () => RowTable.DefaultRetention);
         Assert.Contains(
             "strong keyspace 'cache'",
             (await Assert.ThrowsAsync<GrainDbStorageException>(() => table.PrepareAsync(Token))).Message,

@@ -39,7 +39,7 @@ public sealed class StreamTests(Hosts hosts)
     {
         var grain = hosts.Grain<INoteGrain>(way);
         var slot = Slot.In(hosts[way], grain: grain.GetGrainId());
-        await grain.ReadAsync();
+        await grain.SubscribeAsync("events");
         await slot.WriteAsync("rival");
         await Assert.ThrowsAsync<InconsistentStateException>(() => grain.PublishAsync("events", "stale", "stale"));
 
@@ -48,6 +48,8 @@ public sealed class StreamTests(Hosts hosts)
         );
         await Assert.ThrowsAsync<InconsistentStateException>(() => grain.WriteAsync("changed"));
         await slot.AssertStoredAsync("rival");
+        await grain.PublishAsync("events", "last", "last");
+        Assert.Equal(["last"], await hosts[way].GetRequiredService<Heard>().TakeAsync(grain.GetPrimaryKeyString(), 1));
     }
 
     [Fact]
@@ -57,6 +59,7 @@ public sealed class StreamTests(Hosts hosts)
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => grain.PublishAsync("memory", "text", "event"));
         await Assert.ThrowsAsync<InvalidOperationException>(grain.PublishWithForeignStateAsync);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => grain.WriteAsync("text"));
 
         foreach (var provider in new[] { "Default", "old" })
             await Slot.In(hosts[Way.Network], provider, grain.GetGrainId()).AssertStoredAsync(null);

@@ -224,9 +224,9 @@ internal sealed class MemberLiveness
 
     private bool IsPersistentVote(string silo)
     {
-        var persistent = PersistentVotes * (DeadAfter / MemberOptions.LeastPatience); // slower probes vote more rarely
-        var first = _votes.TryGetValue(silo, out var votes) && _now - votes.Last < persistent / 3 ? votes.First : _now;
+        var gap = PersistentVotes / 3 * (DeadAfter / MemberOptions.LeastPatience); // slower probes vote more rarely
+        var first = _votes.TryGetValue(silo, out var votes) && _now - votes.Last < gap ? votes.First : _now;
         _votes[silo] = (first, _now);
-        return _now - first >= persistent;
+        return _now - first >= PersistentVotes && _now - first >= DeadAfter;
     }
 }

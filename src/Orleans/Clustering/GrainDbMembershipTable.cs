@@ -17,13 +17,15 @@ internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : I
     private string Heartbeats => $"{Prefix}alive/";
 
     /// <summary>A table without rows has version 0, so there is nothing to write.</summary>
-    public Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
-        table.PrepareAsync(cancellationToken);
+    public Task InitializeMembershipTableAsync(
+        bool tryInitTableVersion,
+        CancellationToken cancellationToken = default
+    ) => table.PrepareAsync(cancellationToken);
 
-    public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken) =>
+    public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default) =>
         Decode(await table.ListAsync(Prefix, cancellationToken));
 
-    public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken)
+    public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
         var all = await ReadAllAsync(cancellationToken);
         return all.TryGet(key) is { } row ? new(row, all.Version) : new(all.Version);
@@ -32,24 +34,27 @@ internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : I
     public Task<bool> InsertRowAsync(
         MembershipEntry entry,
         TableVersion tableVersion,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken = default
     ) => WriteAsync(entry, RowVersion.Absent, tableVersion, cancellationToken);
 
     public async Task<bool> UpdateRowAsync(
         MembershipEntry entry,
         string etag,
         TableVersion tableVersion,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken = default
     ) => etag is not (null or RowVersion.Absent) && await WriteAsync(entry, etag, tableVersion, cancellationToken);
 
-    public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) =>
+    public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
         table.CommitAsync(
             [table.Put(Heartbeats + PartOf(entry), RowJson.Write(RowJson.Utc(entry.IAmAliveTime)))],
             cancellationToken
         );
 
     /// <summary>A row that changes meanwhile stays.</summary>
-    public async Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken)
+    public async Task CleanupDefunctSiloEntriesAsync(
+        DateTimeOffset beforeDate,
+        CancellationToken cancellationToken = default
+    )
     {
         var rows = await table.ListAsync(Prefix, cancellationToken);
         var heartbeats = Below(Heartbeats, rows)
@@ -75,7 +80,10 @@ internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : I
         await table.DeleteAsync(heartbeats.Keys, cancellationToken);
     }
 
-    public async Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) =>
+    public async Task DeleteMembershipTableEntriesAsync(
+        string clusterId,
+        CancellationToken cancellationToken = default
+    ) =>
         await table.DeleteAsync(
             (await table.ListAsync(PrefixOf(clusterId), cancellationToken)).Select(row => row.Key),
             cancellationToken

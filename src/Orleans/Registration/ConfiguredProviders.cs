@@ -26,7 +26,7 @@ internal static class ConfiguredProviders
                 section.Bind(options);
                 if (options is GrainDbStorageOptions storage && section["SerializerKey"] is { Length: > 0 } serializer)
                     storage.GrainStorageSerializer = host.GetRequiredKeyedService<IGrainStorageSerializer>(serializer);
-                if (!string.IsNullOrEmpty(options.ConnectionString))
+                if (!string.IsNullOrEmpty(section["ConnectionString"]))
                     return;
 
                 var key = section["ServiceKey"];

@@ -11,7 +11,7 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, GrainDbClient> _clients = new(StringComparer.Ordinal);
     private readonly Dictionary<GrainDbClient, ClientRows> _rows = [];
-    private readonly Dictionary<(IRows, string), Type> _uses = [];
+    private readonly Dictionary<(IRows, string), List<GrainDbProviderOptions>> _uses = [];
 
     /// <param name="provider">Names the provider in errors.</param>
     /// <param name="options">Its settings.</param>
@@ -33,12 +33,12 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
                     "a silo's own node cannot keep the table that it needs for its start. "
                         + "Give the ConnectionString of another cluster, or call UseGrainDbMembership."
                 );
-            if (
-                !_uses.TryAdd((rows, options.Keyspace), options.GetType())
-                && _uses[(rows, options.Keyspace)] != options.GetType()
-            )
+            if (!_uses.TryGetValue((rows, options.Keyspace), out var users))
+                _uses[(rows, options.Keyspace)] = users = [];
+            users.Add(options);
+            if (users[0].GetType() != options.GetType())
                 throw Wrong(provider, $"a provider of another kind uses the keyspace '{options.Keyspace}'.");
-            return new(rows, options.Keyspace, cluster.Value.ServiceId, retention);
+            return new(rows, options.Keyspace, cluster.Value.ServiceId, () => RetentionOf(users));
         }
     }
 
@@ -49,6 +49,16 @@ internal sealed class Databases(IOptions<ClusterOptions> cluster, IOwnNodeRows? 
     {
         foreach (var client in _clients.Values)
             client.Dispose();
+    }
+
+    /// <summary>
+    /// Any storage of a keyspace may be the one that creates it. All take the longest retention that one has set.
+    /// </summary>
+    private TimeSpan RetentionOf(List<GrainDbProviderOptions> users)
+    {
+        lock (_gate)
+            return users.OfType<GrainDbStorageOptions>().Max(storage => storage.GivenRetention)
+                ?? RowTable.DefaultRetention;
     }
 
     private bool IsOwnNode(GrainDbProviderOptions options) =>

@@ -36,19 +36,19 @@ internal static class ProviderServices
                 DefaultStorageProviderSerializerOptionsConfigurator<GrainDbStorageOptions>
             >()
         );
-        Add(host => new StateRows(
+        Add(host => new StateFormat(
             host.GetRequiredService<Databases>().Open(provider, OptionsOf(host)),
             OptionsOf(host).GrainStorageSerializer
         ));
         Add(host => new StateMigration(
-            Get<StateRows>(host),
+            Get<StateFormat>(host),
             OldStorage(host),
             host.GetRequiredService<IActivatorProvider>()
         ));
-        Add(host => new GrainDbGrainStorage(Get<StateRows>(host), Get<StateMigration>(host), host));
+        Add(host => new GrainDbGrainStorage(Get<StateFormat>(host), Get<StateMigration>(host), host));
         Add<IGrainStorage>(Get<GrainDbGrainStorage>);
         Add<IGrainStateMigration>(Get<StateMigration>);
-        Add<IGrainStateHistory>(host => new StateHistory(Get<StateRows>(host)));
+        Add<IGrainStateHistory>(host => new StateHistory(Get<StateFormat>(host)));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get<GrainDbGrainStorage>);
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services

@@ -20,7 +20,10 @@ internal static class RowJson
         }
         catch (JsonException exception)
         {
-            throw new OrleansException($"No provider of GrainDb has written the row '{row.Key}': {exception.Message}");
+            throw new OrleansException(
+                $"No provider of GrainDb has written the row '{row.Key}': {exception.Message}",
+                exception
+            );
         }
     }
 

@@ -14,10 +14,10 @@ internal sealed class RowTable
     private readonly string _keyspace;
     private readonly Preparation _creation;
 
-    public RowTable(IRows database, string keyspace, string serviceId, TimeSpan retention)
+    public RowTable(IRows database, string keyspace, string serviceId, Func<TimeSpan> retention)
     {
         (Database, _keyspace, Root) = (database, keyspace, $"{RowKey.Part(serviceId)}/");
-        _creation = new(() => CreateIfMissingAsync(retention));
+        _creation = new(() => CreateIfMissingAsync(retention()));
     }
 
     public IRows Database { get; }

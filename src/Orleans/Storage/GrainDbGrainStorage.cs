@@ -6,7 +6,7 @@ using Orleans.Storage;
 namespace GrainDb.Providers.Storage;
 
 /// <summary>One row for each state, written only if it still has the version that the grain knows.</summary>
-internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migration, IServiceProvider services)
+internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration migration, IServiceProvider services)
     : IGrainStorage,
         ILifecycleParticipant<ISiloLifecycle>
 {
@@ -37,8 +37,8 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
         CancellationToken cancellationToken
     )
     {
-        var row = await ReadAsync<T>(stateName, grainId, cancellationToken);
-        var exists = StateRows.IsState(row?.Value);
+        var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
+        var exists = StateFormat.IsState(row?.Value);
         grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
         (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
     }
@@ -83,8 +83,8 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
         var (key, expected) = (states.KeyOf(grainId, stateName), Expected(grainState));
         if (expected == RowVersion.Absent)
         {
-            var row = await ReadAsync<T>(stateName, grainId, cancellationToken);
-            grainState.ETag = StateRows.IsState(row?.Value)
+            var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
+            grainState.ETag = StateFormat.IsState(row?.Value)
                 ? throw Conflict(stateName, grainId, expected)
                 : row?.Version;
         }
@@ -92,7 +92,7 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
             grainState.ETag = await CommitAsync(
                 stateName,
                 grainId,
-                [_table.Put(key, StateRows.Cleared, expected)],
+                [_table.Put(key, StateFormat.Cleared, expected)],
                 cancellationToken
             );
         else
@@ -107,11 +107,9 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
     private static string Expected<T>(IGrainState<T> state) =>
         string.IsNullOrEmpty(state.ETag) ? RowVersion.Absent : state.ETag;
 
-    private static string Describe(string stateName, GrainId grain) => $"State '{stateName}' of grain {grain}";
-
     private static InconsistentStateException Conflict(string stateName, GrainId grain, string? expected) =>
         new(
-            Describe(stateName, grain)
+            StateFormat.Describe(stateName, grain)
                 + (
                     expected == Outbox.MustRead
                         ? " must be read again, because a write with events has failed."
@@ -122,18 +120,6 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
         );
 
     private T NewState<T>() => _activators.GetActivator<T>().Create();
-
-    private async ValueTask<Row?> ReadAsync<T>(string stateName, GrainId grain, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await migration.ReadAsync<T>(grain, stateName, cancellationToken);
-        }
-        catch (GrainDbStorageException exception)
-        {
-            throw exception.About(Describe(stateName, grain));
-        }
-    }
 
     /// <summary>
     /// After an unknown outcome the grain keeps its ETag. So if the write took effect, the next one conflicts.
@@ -152,7 +138,9 @@ internal sealed class GrainDbGrainStorage(StateRows states, StateMigration migra
         }
         catch (GrainDbStorageException exception)
         {
-            throw exception.About($"{Describe(stateName, grain)}, of {writes[0].Value?.Bytes.Length ?? 0} bytes");
+            throw exception.About(
+                $"{StateFormat.Describe(stateName, grain)}, of {writes[0].Value?.Bytes.Length ?? 0} bytes"
+            );
         }
     }
 }

@@ -3,7 +3,7 @@ using GrainDb.Providers.Rows;
 
 namespace GrainDb.Providers.Storage;
 
-internal sealed class StateHistory(StateRows states) : IGrainStateHistory
+internal sealed class StateHistory(StateFormat states) : IGrainStateHistory
 {
     public IAsyncEnumerable<GrainStateVersion<T>> ListAsync<T>(
         GrainId grainId,
@@ -26,14 +26,14 @@ internal sealed class StateHistory(StateRows states) : IGrainStateHistory
             RowVersion.LastAt(time),
             cancellationToken
         );
-        return StateRows.IsState(row?.Value) ? Decode<T>(row.Version, row.Value) : null;
+        return StateFormat.IsState(row?.Value) ? Decode<T>(row.Version, row.Value) : null;
     }
 
     private GrainStateVersion<T> Decode<T>(string version, Blob? value) =>
         new()
         {
-            State = StateRows.IsState(value) ? states.Decode<T>(value.Value) : default,
-            IsCleared = !StateRows.IsState(value),
+            State = StateFormat.IsState(value) ? states.Decode<T>(value.Value) : default,
+            IsCleared = !StateFormat.IsState(value),
             ETag = version,
             Time = RowVersion.ToTime(version),
         };

@@ -7,7 +7,7 @@ namespace GrainDb.Providers.Storage;
 /// <summary>
 /// Reads a state's row, and first copies it from the old storage if there is one. That is never written.
 /// </summary>
-internal sealed class StateMigration(StateRows states, IGrainStorage? old, IActivatorProvider activators)
+internal sealed class StateMigration(StateFormat states, IGrainStorage? old, IActivatorProvider activators)
     : IGrainStateMigration
 {
     private const int CopiesAtOnce = 16;
@@ -15,6 +15,22 @@ internal sealed class StateMigration(StateRows states, IGrainStorage? old, IActi
     public bool IsOn => old is not null;
 
     public async ValueTask<Row?> ReadAsync<T>(GrainId grain, string stateName, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ReadOrCopyAsync<T>(grain, stateName, cancellationToken);
+        }
+        catch (GrainDbStorageException exception)
+        {
+            throw exception.About(StateFormat.Describe(stateName, grain));
+        }
+    }
+
+    private async ValueTask<Row?> ReadOrCopyAsync<T>(
+        GrainId grain,
+        string stateName,
+        CancellationToken cancellationToken
+    )
     {
         var (table, key) = (states.Table, states.KeyOf(grain, stateName));
         var row = await table.GetAsync(key, cancellationToken);
@@ -49,7 +65,7 @@ internal sealed class StateMigration(StateRows states, IGrainStorage? old, IActi
             new ParallelOptions { MaxDegreeOfParallelism = CopiesAtOnce, CancellationToken = cancellationToken },
             async (grain, token) =>
             {
-                if (StateRows.IsState((await ReadAsync<T>(grain, stateName, token))?.Value))
+                if (StateFormat.IsState((await ReadAsync<T>(grain, stateName, token))?.Value))
                     Interlocked.Increment(ref found);
             }
         );

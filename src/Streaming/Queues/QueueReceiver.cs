@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.Logging;
@@ -20,18 +21,22 @@ internal sealed partial class QueueReceiver(
     private const int ReadAheadBatches = 512;
     private const int GetsAtOnce = 16;
 
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly Channel<EventBatch> _read = Channel.CreateBounded<EventBatch>(ReadAheadBatches);
     private readonly QueuePosition _position = new();
     private readonly List<string> _delivered = [];
     private readonly CancellationTokenSource _stopping = new();
+    private long _pulledAt = Stopwatch.GetTimestamp();
     private Task _reading = Task.CompletedTask;
     private string? _problem;
 
     public Task Initialize(TimeSpan timeout)
     {
-        _reading = Task.Run(() => KeepReadingAsync(_stopping.Token));
+        _reading = Task.Run(() =>
+            Task.WhenAll(KeepReadingAsync(_stopping.Token), ReportStandstillAsync(_stopping.Token))
+        );
         return Task.CompletedTask;
     }
 
@@ -41,6 +46,7 @@ internal sealed partial class QueueReceiver(
     public async Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount, CancellationToken cancellationToken)
     {
         await DeleteDeliveredAsync(cancellationToken); // Orleans does not repeat a report that has failed
+        Volatile.Write(ref _pulledAt, Stopwatch.GetTimestamp());
         var batches = new List<IBatchContainer>();
         while (batches.Count < (maxCount < 0 ? ReadAheadBatches : maxCount) && _read.Reader.TryRead(out var batch))
             batches.Add(batch);
@@ -69,6 +75,17 @@ internal sealed partial class QueueReceiver(
     {
         await table.DeleteAsync(_delivered, cancellationToken);
         _delivered.Clear();
+    }
+
+    /// <summary>Orleans says nothing while it waits for a subscriber that cannot be activated.</summary>
+    private async Task ReportStandstillAsync(CancellationToken stopping)
+    {
+        using var timer = new PeriodicTimer(StuckAfter);
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            if (Stopwatch.GetElapsedTime(Volatile.Read(ref _pulledAt)) > StuckAfter)
+                LogStuck(prefix);
+        }
     }
 
     private async Task KeepReadingAsync(CancellationToken stopping)
@@ -146,4 +163,7 @@ internal sealed partial class QueueReceiver(
 
     [LoggerMessage(9710, LogLevel.Warning, "The queue {Queue} is read again: {Reason}")]
     private partial void LogWaiting(string queue, string reason);
+
+    [LoggerMessage(9711, LogLevel.Warning, "The queue {Queue} has stood still for a minute; does a subscriber fail?")]
+    private partial void LogStuck(string queue);
 }

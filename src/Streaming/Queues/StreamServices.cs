@@ -9,6 +9,7 @@ using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Streams;
 
 [assembly: RegisterProvider(ConfiguredProviders.Type, "Streaming", "Silo", typeof(StreamServices))]
 [assembly: RegisterProvider(ConfiguredProviders.Type, "Streaming", "Client", typeof(StreamServices))]
@@ -22,6 +23,9 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         const string Subscriptions = ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME;
         var options = AddOptions(silo.Services, name);
+        if (IsAdded(silo.Services, name))
+            return options;
+
         // Orleans would skip an event that it could not deliver for a minute.
         silo.AddPersistentStreams(name, Create, streams =>
             streams.ConfigurePullingAgent(agent =>
@@ -29,7 +33,8 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
             )
         );
         if (
-            !silo.Services.Any(service =>
+            !silo.Configuration.GetSection($"Orleans:GrainStorage:{Subscriptions}").Exists()
+            && !silo.Services.Any(service =>
                 service.ServiceType == typeof(IGrainStorage) && service.ServiceKey is Subscriptions
             )
         )
@@ -48,14 +53,24 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
         return options;
     }
 
-    public static OptionsBuilder<GrainDbStreamOptions> Add(IClientBuilder client, string name) =>
-        AddOptions(client.AddPersistentStreams(name, Create, _ => { }).Services, name);
+    public static OptionsBuilder<GrainDbStreamOptions> Add(IClientBuilder client, string name)
+    {
+        var options = AddOptions(client.Services, name);
+        if (!IsAdded(client.Services, name))
+            client.AddPersistentStreams(name, Create, _ => { });
+        return options;
+    }
 
     public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
         Add(builder, name!).ReadFrom(configurationSection);
 
     public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection) =>
         Add(builder, name!).ReadFrom(configurationSection);
+
+    private static bool IsAdded(IServiceCollection services, string name) =>
+        services.Any(service =>
+            service.ServiceType == typeof(IQueueAdapterFactory) && service.ServiceKey as string == name
+        );
 
     private static OptionsBuilder<GrainDbStreamOptions> AddOptions(IServiceCollection services, string name)
     {

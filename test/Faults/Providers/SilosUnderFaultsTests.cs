@@ -44,7 +44,6 @@ public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisp
             var clock = Stopwatch.StartNew();
             for (var turn = 0; turn < 3 || clock.Elapsed < Duration; turn++)
             {
-                await ProgressAsync(_silos[turn % 3]);
                 await DisturbAsync(_silos[turn % 3], _silos[(turn + 1) % 3], fault: (turn + (turn / 3)) % 3);
                 output.WriteLine($"{DateTime.Now:T}: {turn + 1} faults, {_acknowledged.Count} writes");
             }
@@ -70,7 +69,6 @@ public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisp
             await silo.DisposeAsync();
             if (TestContext.Current.TestState?.Result == TestResult.Failed)
                 TestContext.Current.AddAttachment($"{silo.Name}.log", silo.Log);
-            File.WriteAllText($"/tmp/silo-{silo.Name}.log", silo.Log);
         }
 
         _http.Dispose();
@@ -119,6 +117,12 @@ public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisp
 
     private async Task DisturbAsync(AppSilo silo, AppSilo other, int fault)
     {
+        // Long enough for its ranges to get other leaders, and too short for its death.
+        silo.Process.Pause();
+        await Task.Delay(TimeSpan.FromSeconds(2), Token);
+        silo.Process.Resume();
+        await ProgressAsync(silo);
+
         Action[] faults = [silo.Process.Kill, silo.Process.Pause, silo.Process.Terminate];
         faults[fault]();
         if (fault == 2)

@@ -46,7 +46,7 @@ public sealed class WriterKeyTests
             },
             token
         );
-        var key = (await created.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>(token))!["secret"];
+        var key = (await created.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonNode>(token))!["key"];
 
         await using var silo = new AppSilo("a", "Provider=graindb", $"Connection={url};Timeout=60;Key={key}");
         await silo.StartAsync();
@@ -59,6 +59,13 @@ public sealed class WriterKeyTests
         await silo.ReadyAsync();
         (await http.PostAsync($"{silo.Url}/counters/x/reminder", null, token)).EnsureSuccessStatusCode();
         (await http.PostAsync($"{silo.Url}/counters/x/7?publish=true", null, token)).EnsureSuccessStatusCode();
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        while (
+            (await http.GetFromJsonAsync<JsonNode>($"{url}/v1/kv/orleans-streams", token))!["items"]!.AsArray().Count
+            > 0
+        )
+            await timer.WaitForNextTickAsync(limit.Token);
+        Assert.Contains("[7]", await http.GetStringAsync($"{silo.Url}/listeners/x", token), StringComparison.Ordinal);
         Assert.DoesNotContain($"{key}", silo.Log, StringComparison.Ordinal);
     }
 }

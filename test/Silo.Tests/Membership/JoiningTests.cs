@@ -5,6 +5,7 @@ using GrainDb.Membership.Files;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
 using GrainDb.Membership.Wire;
+using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
@@ -23,7 +24,7 @@ public sealed class JoiningTests
         await using var members = new Members();
         await using var others = new Members();
         var a = await members.JoinAsync("a");
-        var tokens = new JoinTokens(a, TimeProvider.System);
+        var tokens = new JoinTokens(() => a, TimeProvider.System);
         var revoked = await tokens.CreateAsync("revoked", TimeSpan.FromHours(1), Token);
         Assert.True(await tokens.RevokeAsync(revoked.Info.Id, Token));
         Assert.False(await tokens.RevokeAsync(revoked.Info.Id, Token));

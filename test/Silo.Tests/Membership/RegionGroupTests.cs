@@ -30,7 +30,7 @@ public sealed class RegionGroupTests
         var ap = await members.JoinAsync("ap1", us[1], region: "ap"); // with the token of eu
         await File.WriteAllTextAsync(
             members["token"],
-            (await new JoinTokens(ap, TimeProvider.System).CreateAsync("ap", TimeSpan.FromHours(1), Token)).Token,
+            (await new JoinTokens(() => ap, TimeProvider.System).CreateAsync("ap", TimeSpan.FromHours(1), Token)).Token,
             Token
         );
         var second = await members.JoinAsync("eu2", ap, members["token"], region: "eu");
