@@ -1,6 +1,5 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Server;

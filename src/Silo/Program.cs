@@ -1,5 +1,4 @@
 using GrainDb.Cli;
-using GrainDb.Membership;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;

@@ -84,7 +84,7 @@ public sealed class MembershipTests(Hosts hosts)
             [new Uri("gwy.tcp://127.0.0.1:30000/3")],
             await new GrainDbGatewayList(table, Options.Create(new GatewayOptions())).GetGateways()
         );
-        await table.CleanupDefunctSiloEntriesAsync(Noon.AddHours(1), Token);
+        await table.CleanupDefunctSiloEntriesAsync(new DateTimeOffset(Noon.AddHours(1)), Token);
         await table.DeleteMembershipTableEntriesAsync("blu", Token);
         Assert.Equal(
             [3, 10, 11],

@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Orleans.Core;
 using Orleans.Storage;
 using Orleans.Streams;
-using Xunit;
 
 namespace GrainDb.Providers.Tests;
 

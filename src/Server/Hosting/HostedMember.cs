@@ -1,5 +1,4 @@
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership;

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Access;
 

@@ -6,7 +6,6 @@ using GrainDb.Api.Requests;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Trust;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 

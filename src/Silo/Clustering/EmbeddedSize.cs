@@ -4,7 +4,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Clustering;
 

@@ -1,6 +1,5 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Table;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Clustering;
 

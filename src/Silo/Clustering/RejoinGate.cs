@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 

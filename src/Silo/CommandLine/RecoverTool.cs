@@ -3,7 +3,6 @@ using GrainDb.Grains.Failover;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.CommandLine;
 

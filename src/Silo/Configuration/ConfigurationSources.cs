@@ -1,6 +1,5 @@
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Configuration;
 

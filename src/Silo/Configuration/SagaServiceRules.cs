@@ -1,7 +1,6 @@
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Configuration;
 

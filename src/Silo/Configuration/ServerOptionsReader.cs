@@ -1,5 +1,4 @@
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Configuration;
 

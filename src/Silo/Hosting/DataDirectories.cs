@@ -2,7 +2,6 @@ using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Hosting;
 

@@ -3,7 +3,6 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
-using GrainDb.Silo.Exit;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Runtime.MembershipService;
 

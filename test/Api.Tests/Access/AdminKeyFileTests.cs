@@ -3,7 +3,6 @@ using GrainDb.Api.Tests.Fakes;
 using GrainDb.Interfaces.Access;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Api.Tests.Access;
 

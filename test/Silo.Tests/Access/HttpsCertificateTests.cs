@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Access;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

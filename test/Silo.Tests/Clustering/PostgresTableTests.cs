@@ -1,7 +1,6 @@
 using System.Net;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
-using GrainDb.Silo.Exit;
 using GrainDb.Silo.Tests.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

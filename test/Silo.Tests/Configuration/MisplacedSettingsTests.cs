@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 

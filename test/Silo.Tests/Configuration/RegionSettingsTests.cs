@@ -2,7 +2,6 @@ using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 

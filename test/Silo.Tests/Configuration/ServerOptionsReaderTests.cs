@@ -2,7 +2,6 @@ using System.Net;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.CommandLine;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Xunit;

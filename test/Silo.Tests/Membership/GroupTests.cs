@@ -1,7 +1,6 @@
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Wire;
-using GrainDb.Silo.Exit;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

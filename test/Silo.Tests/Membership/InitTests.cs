@@ -1,6 +1,5 @@
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;

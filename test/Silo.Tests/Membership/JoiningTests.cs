@@ -7,7 +7,6 @@ using GrainDb.Membership.Trust;
 using GrainDb.Membership.Wire;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 using GrainDb.Silo.Tests.Servers;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
-using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.Clustering.Servers;
 

@@ -1,7 +1,6 @@
 using System.Data.Common;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 using Npgsql;
 
 namespace GrainDb.Silo.Clustering.Servers;

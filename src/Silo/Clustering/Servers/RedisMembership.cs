@@ -1,7 +1,6 @@
 using System.Net.Security;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
-using GrainDb.Silo.Exit;
 using StackExchange.Redis;
 
 namespace GrainDb.Silo.Clustering.Servers;
