@@ -31,7 +31,9 @@ public sealed class FormerLogCategoriesTests
     public void Every_class_that_moved_is_where_the_table_says() =>
         Assert.All(FormerLogCategories.Moved, moved =>
             Assert.NotNull(
-                typeof(NodeStorage).Assembly.GetType(moved.Now) ?? typeof(Supervision).Assembly.GetType(moved.Now)
+                typeof(NodeStorage).Assembly.GetType(moved.Now)
+                    ?? typeof(Supervision).Assembly.GetType(moved.Now)
+                    ?? Type.GetType($"{moved.Now}, GrainDb.Membership")
             )
         );
 }
