@@ -556,11 +556,13 @@ public sealed class GrainDbCluster : IAsyncDisposable
         LossReport.Register(services, reason => member.IsDead ? Task.CompletedTask : onLost(reason));
     }
 
-    /// <summary>Puts a switch before the table that the silos share.</summary>
+    /// <summary>Puts a switch before the table that the silos share. It replaces the application's provider.</summary>
     private void ShareMembership(IServiceCollection services, string region)
     {
         var shared = (IMembershipTable)
-            services.Last(service => service.ServiceType == typeof(IMembershipTable)).ImplementationInstance!;
+            services
+                .Last(service => service is { IsKeyedService: false, ImplementationInstance: IMembershipTable })
+                .ImplementationInstance!;
         _tables[region] = shared;
         services.AddSingleton<IMembershipTable>(provider => new SharedMembershipTable(
             shared,

@@ -66,4 +66,12 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
     public static string Describe(ApiKey key) =>
         $"{Permission.NameOf(key.Role)} {key.Id} ({key.Name})"
         + (key.Scopes is null ? "" : $" in {string.Join(", ", key.Scopes.Select(scope => scope.Keyspace).Distinct())}");
+
+    /// <summary>Records a key that a node has created without a request.</summary>
+    public static async Task RecordCreationAsync(IAuditLog audit, string target, ApiKey key) =>
+        await audit.EndAsync(
+            await audit.BeginAsync("createApiKey", target, by: null, address: null),
+            StatusCodes.Status201Created,
+            Describe(key)
+        );
 }

@@ -1,3 +1,4 @@
+using GrainDb.Api.Admin;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
@@ -77,10 +78,11 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
             try
             {
                 await services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(stopping);
-                await services.GetRequiredService<IApiKeyStore>().TryAddFirstAsync(key, stopping);
+                if (await services.GetRequiredService<IApiKeyStore>().TryAddFirstAsync(key, stopping))
+                    await ApiKeysApi.RecordCreationAsync(services.GetRequiredService<IAuditLog>(), key.Name, key);
                 Member.Directory.FirstKey = null;
             }
-            catch (GrainDbException)
+            catch (Exception exception) when (exception is GrainDbException or IOException)
             {
                 await Task.Delay(RetryPause, stopping);
             }

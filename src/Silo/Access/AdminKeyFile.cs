@@ -51,11 +51,7 @@ internal sealed class AdminKeyFile(
     {
         if (!await RetryAsync(() => keys.TryAddFirstAsync(key, cancellationToken), cancellationToken))
             return;
-        await audit.EndAsync(
-            await audit.BeginAsync("createApiKey", key.Name, by: null, address: null),
-            StatusCodes.Status201Created,
-            ApiKeysApi.Describe(key)
-        );
+        await ApiKeysApi.RecordCreationAsync(audit, key.Name, key);
     }
 
     private bool IsAdmin(ApiKey key) => key.Role == Role.Admin && !key.HasExpired(time);
@@ -82,11 +78,7 @@ internal sealed class AdminKeyFile(
                 return false;
             }
 
-            await audit.EndAsync(
-                await audit.BeginAsync("createApiKey", path, by: null, address: null),
-                StatusCodes.Status201Created,
-                ApiKeysApi.Describe(key)
-            );
+            await ApiKeysApi.RecordCreationAsync(audit, path, key);
             if (File.Exists(path))
                 File.Move(path, SecretFile.AsideOf(path));
             File.Move(pending, path);
