@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// What a leader knows of another replica. At most one append and one snapshot block are under way to it. The owner
-/// synchronizes.
+/// What a leader knows of another replica. At most one append, with those that follow it in a pipeline, and one
+/// snapshot block are under way to it. The owner synchronizes.
 /// </summary>
 internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 {
@@ -36,6 +36,23 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 
     /// <summary>Whether an append is under way.</summary>
     public bool InFlight { get; set; }
+
+    /// <summary>The last record that was sent, while further appends may follow without an answer; else null.</summary>
+    public Lsn? PipelineEnd { get; set; }
+
+    /// <summary>How many such appends are under way.</summary>
+    public int Pipelined { get; set; }
+
+    public int PipelinedBytes { get; set; }
+
+    /// <summary>What it has, or gets from its pipeline. Under steady writes a far peer never has everything.</summary>
+    public Lsn Reach => Pipelined > 0 && PipelineEnd is { } end ? end : Match;
+
+    /// <summary>Pipelined appends up to this number were given up, so their answers do not count.</summary>
+    public long GivenUpTo { get; set; }
+
+    /// <summary>The shortest time until an acknowledgement. Load makes answers slow, but hardly all of them.</summary>
+    public TimeSpan RoundTrip { get; set; } = TimeSpan.MaxValue;
 
     /// <summary>Before this time no repair of its runs begins; the end of time while one is under way.</summary>
     public long RepairAt { get; set; } = long.MinValue;

@@ -85,12 +85,12 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    /// <summary>Whether a replica has everything, and its disk has room.</summary>
+    /// <summary>Whether a replica has or is getting everything, and its disk has room.</summary>
     public bool IsCaughtUp(Guid replica)
     {
         lock (_gate)
             return _peers.GetValueOrDefault(replica) is { } peer
-                && peer.Match >= _sealed
+                && peer.Reach >= _sealed
                 && peer is { LastOutcome: AppendOutcome.Accepted, Detail: null };
     }
 
@@ -232,7 +232,7 @@ internal sealed partial class ReplicatedLog
     private bool IsWithinOneBatch(Guid replica) =>
         _peers.GetValueOrDefault(replica) is { LastOutcome: AppendOutcome.Accepted } peer
         && _window.Count > 0
-        && peer.Match.Next >= _window[_window.Count - 1].First;
+        && peer.Reach.Next >= _window[_window.Count - 1].First;
 
     /// <summary>A configuration is in force as soon as it is in the log. Under the lock.</summary>
     private void UseConfiguration(Lsn lsn, RangeConfiguration configuration)

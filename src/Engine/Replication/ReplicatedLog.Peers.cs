@@ -20,7 +20,8 @@ internal sealed partial class ReplicatedLog
     /// <param name="Number">The append's number in the order of sending.</param>
     /// <param name="At">When it left.</param>
     /// <param name="IsBesideSnapshot">Whether a snapshot was being sent to the same peer.</param>
-    private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot);
+    /// <param name="IsPipelined">Whether it followed an append that had no answer yet.</param>
+    private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot, bool IsPipelined);
 
     /// <summary>What a follower must have to count for the next commit. Under the lock.</summary>
     private Lsn Needed => Max(_commit, _start);
@@ -40,7 +41,7 @@ internal sealed partial class ReplicatedLog
 
     private void SendDue()
     {
-        List<(Peer Peer, AppendRequest Request)>? ready = null;
+        List<(Peer Peer, AppendRequest Request, Sending Sending)>? ready = null;
         lock (_gate)
         {
             if (_ended is not null)
@@ -48,23 +49,30 @@ internal sealed partial class ReplicatedLog
             var now = _time.GetTimestamp();
             foreach (var peer in _peers.Values)
             {
-                if (peer.InFlight || peer.IsLost || now < peer.RetryAt || !IsDue(peer, now))
+                if (peer.IsLost || now < peer.RetryAt)
                     continue;
+                if (peer.InFlight || peer.Pipelined > 0)
+                {
+                    if (TryExtendPipeline(peer) is { } next)
+                        (ready ??= []).Add((peer, next, MarkSent(peer, now, isPipelined: true)));
+                    continue;
+                }
+                if (!IsDue(peer, now))
+                    continue;
+                (peer.InFlight, peer.PipelineEnd) = (true, null);
                 if (TryFromWindow(peer, out var request))
                 {
-                    MarkSent(peer, now);
-                    (ready ??= []).Add((peer, request));
+                    (ready ??= []).Add((peer, request, MarkSent(peer, now)));
                 }
                 else
                 {
-                    peer.InFlight = true;
                     _schedule(() => SendFromLog(peer));
                 }
             }
         }
 
-        foreach (var (peer, request) in ready ?? [])
-            _ = SendAsync(peer, request);
+        foreach (var (peer, request, sending) in ready ?? [])
+            _ = SendAsync(peer, request, sending);
     }
 
     private bool IsDue(Peer peer, long now) =>
@@ -77,11 +85,10 @@ internal sealed partial class ReplicatedLog
 
     private static bool GetsOnlyHeartbeats(Peer peer) => peer.IsSilent || peer.IsTakingSnapshot;
 
-    private void MarkSent(Peer peer, long now)
+    private Sending MarkSent(Peer peer, long now, bool isPipelined = false)
     {
-        peer.InFlight = true;
-        peer.SentAt = now;
-        peer.SentNumber = ++_sendNumber;
+        (peer.SentAt, peer.SentNumber) = (now, ++_sendNumber);
+        return new(_sendNumber, now, peer.IsTakingSnapshot, isPipelined);
     }
 
     /// <summary>Makes an append from memory: a heartbeat, or the next batch.</summary>
@@ -98,16 +105,12 @@ internal sealed partial class ReplicatedLog
         if (prev < new Lsn(_start.Value - 1))
             return false;
         var prevEpoch = prev >= _start ? Epoch : _startPrevEpoch;
-        if (peer.Next > _sealed)
-        {
-            request = Request(peer, prev, prevEpoch, default, prev);
-            return true;
-        }
-
         var index = _window.IndexOf(peer.Next);
-        if (index < 0)
+        if (index < 0 && peer.Next <= _sealed)
             return false;
-        var (records, last) = Concatenate(index);
+        var (records, last) = index < 0 ? (default, prev) : Concatenate(index);
+        if (peer is { LastOutcome: AppendOutcome.Accepted, HasForgotten: false })
+            peer.PipelineEnd = last;
         request = Request(peer, prev, prevEpoch, records, last);
         return true;
     }
@@ -174,6 +177,7 @@ internal sealed partial class ReplicatedLog
     private void SendFromLog(Peer peer)
     {
         AppendRequest request;
+        Sending sending;
         bool isCopy;
         try
         {
@@ -204,7 +208,7 @@ internal sealed partial class ReplicatedLog
                 if (last.Next < Needed)
                     peer.Lag.NoteLongLog();
                 request = Request(peer, prev, prevEpoch, records, last);
-                MarkSent(peer, _time.GetTimestamp());
+                sending = MarkSent(peer, _time.GetTimestamp());
             }
         }
         catch (LogTruncatedException)
@@ -230,14 +234,11 @@ internal sealed partial class ReplicatedLog
             return;
         }
 
-        _ = SendAsync(peer, request, isCopy);
+        _ = SendAsync(peer, request, sending, isCopy);
     }
 
-    private async Task SendAsync(Peer peer, AppendRequest request, bool isCopy = false)
+    private async Task SendAsync(Peer peer, AppendRequest request, Sending sending, bool isCopy = false)
     {
-        Sending sending;
-        lock (_gate)
-            sending = new Sending(peer.SentNumber, peer.SentAt, peer.IsTakingSnapshot);
         try
         {
             var answer = await _transport.AppendAsync(peer.Replica, request);
@@ -258,63 +259,8 @@ internal sealed partial class ReplicatedLog
         {
             if (_ended is not null)
                 return;
-            peer.InFlight = false;
-            peer.LastOutcome = answer?.Outcome;
-            peer.Detail = answer?.Detail;
-            peer.IsSilent = answer is null;
-            NoteMemory(peer, answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null);
-            if (answer is null)
-            {
-                peer.Lag.NoteSilence(Needed, _time.GetTimestamp());
-            }
-            else
-            {
-                peer.HeardAt = _time.GetTimestamp();
-                peer.Applied = answer.AppliedLsn;
-                if (ShowsFilling(peer, request, answer))
-                    NoteFilling(peer);
-                if (!_acceptor.Replica.Clock.TryReceive(answer.Clock))
-                    answer = null; // a clock that far ahead is not followed, and the answer does not count
-            }
-
-            switch (answer?.Outcome)
-            {
-                case null or AppendOutcome.Unable:
-                    peer.RetryAt = After(_options.RetryPause);
-                    break;
-                case AppendOutcome.Accepted when request.HasForgotten:
-                    // An older version that does not know of its loss: what it has says nothing about promises that it
-                    // may have lost.
-                    (peer.RetryAt, peer.Detail) = (
-                        After(_options.RetryPause),
-                        "it lost what it had acknowledged, and does not give its vote up"
-                    );
-                    break;
-                case AppendOutcome.Accepted:
-                    (peer.Recovery, peer.RejoinLsn) = (Guid.Empty, Lsn.Zero);
-                    peer.SentBytes += request.Records.Length;
-                    Acknowledge(peer, answer.DurableLsn, sending, request.LeaseTimestamp);
-                    if (answer.RepairFrom is { } from)
-                        BeginRepair(peer, from);
-                    break;
-                case AppendOutcome.Gap or AppendOutcome.Conflict when sending.IsBesideSnapshot:
-                    break; // the position that it names may be from before the snapshot's last block
-                case AppendOutcome.Gap or AppendOutcome.Conflict:
-                    peer.Next = Max(Min(answer.NextLsn, _sealed.Next), new Lsn(1));
-                    if (answer.Outcome == AppendOutcome.Gap && peer.Next <= request.PrevLsn && peer.Next <= peer.Match)
-                        OnForgotten(peer);
-                    break;
-                case AppendOutcome.Recovering:
-                    peer.Next = answer.NextLsn;
-                    OnRecovering(peer, answer.Recovery);
-                    break;
-                case AppendOutcome.UnknownReplica:
-                    peer.IsLost = true;
-                    break;
-                default:
-                    deposed = new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}");
-                    break;
-            }
+            if (EndAppend(peer, request.Records.Length, sending, answer))
+                deposed = TakeAnswer(peer, request, sending, answer);
         }
 
         if (deposed is not null)
@@ -327,10 +273,73 @@ internal sealed partial class ReplicatedLog
         Pump();
     }
 
+    /// <returns>Why leadership is over; null if it goes on.</returns>
+    private DeposedException? TakeAnswer(Peer peer, AppendRequest request, Sending sending, AppendAnswer? answer)
+    {
+        peer.LastOutcome = answer?.Outcome;
+        peer.Detail = answer?.Detail;
+        peer.IsSilent = answer is null;
+        NoteMemory(peer, answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null);
+        if (answer is null)
+        {
+            peer.Lag.NoteSilence(Needed, _time.GetTimestamp());
+        }
+        else
+        {
+            peer.HeardAt = _time.GetTimestamp();
+            peer.Applied = answer.AppliedLsn;
+            if (ShowsFilling(peer, request, answer))
+                NoteFilling(peer);
+            if (!_acceptor.Replica.Clock.TryReceive(answer.Clock))
+                answer = null; // a clock that far ahead is not followed, and the answer does not count
+        }
+
+        switch (answer?.Outcome)
+        {
+            case null or AppendOutcome.Unable:
+                peer.RetryAt = After(_options.RetryPause);
+                break;
+            case AppendOutcome.Accepted when request.HasForgotten:
+                // An older version that does not know of its loss: what it has says nothing about promises that it
+                // may have lost.
+                (peer.RetryAt, peer.Detail) = (
+                    After(_options.RetryPause),
+                    "it lost what it had acknowledged, and does not give its vote up"
+                );
+                break;
+            case AppendOutcome.Accepted:
+                (peer.Recovery, peer.RejoinLsn) = (Guid.Empty, Lsn.Zero);
+                peer.SentBytes += request.Records.Length;
+                Acknowledge(peer, answer.DurableLsn, sending, request.LeaseTimestamp);
+                if (answer.RepairFrom is { } from)
+                    BeginRepair(peer, from);
+                break;
+            case AppendOutcome.Gap or AppendOutcome.Conflict when sending.IsBesideSnapshot:
+                break; // the position that it names may be from before the snapshot's last block
+            case AppendOutcome.Gap or AppendOutcome.Conflict:
+                peer.Next = Max(Min(answer.NextLsn, _sealed.Next), new Lsn(1));
+                if (answer.Outcome == AppendOutcome.Gap && peer.Next <= request.PrevLsn && peer.Next <= peer.Match)
+                    OnForgotten(peer);
+                break;
+            case AppendOutcome.Recovering:
+                peer.Next = answer.NextLsn;
+                OnRecovering(peer, answer.Recovery);
+                break;
+            case AppendOutcome.UnknownReplica:
+                peer.IsLost = true;
+                break;
+            default:
+                return new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}");
+        }
+        return null;
+    }
+
     private void Acknowledge(Peer peer, Lsn durable, Sending sending, Timestamp lease)
     {
         peer.Match = Max(peer.Match, durable);
         peer.Next = Max(peer.Next, durable.Next);
+        if (_time.GetElapsedTime(sending.At, peer.HeardAt) is var took && took < peer.RoundTrip)
+            peer.RoundTrip = took;
         peer.Lag.NoteAcknowledged(peer.Match, Needed, peer.HeardAt);
         if (sending.Number > peer.AckedNumber)
             (peer.AckedNumber, peer.AckedAt) = (sending.Number, sending.At);

@@ -15,10 +15,10 @@ namespace GrainDb.Engine.Replication;
 /// <para>
 /// What holds: committed means durable in the own log and on a majority of the voters, and of this epoch (or before a
 /// record of it that is). A record is sent only after its room on the own disk is certain. No replica gets a second
-/// append before the first was answered or given up. After <c>ended</c> nothing is sent any more; what had been sent
-/// has an unknown outcome.
+/// append before the first was answered or given up, except in a pipeline. After <c>ended</c> nothing is sent any more;
+/// what had been sent has an unknown outcome.
 /// </para>
-/// Peers, readers, leases and membership stand in the other parts of this class.
+/// Peers, pipelining, readers, leases and membership stand in the other parts of this class.
 /// </summary>
 // Its buffers are managed memory, and a flush may still be reading one when leadership is over.
 #pragma warning disable CA1001
@@ -170,9 +170,12 @@ internal sealed partial class ReplicatedLog
     /// </summary>
     private bool TryStart()
     {
-        if (_busy || _forming.IsEmpty || _ended is not null)
+        if (_busy || _forming.IsEmpty || _ended is not null || _pipeline.Count >= MaxPipelined)
             return false;
-        var rest = _forming.RecordBytes < _options.MaxAppendBytes ? _rest.For(_forming.Count) : TimeSpan.Zero;
+        var rest =
+            _forming.RecordBytes >= _options.MaxAppendBytes ? TimeSpan.Zero
+            : _pipeline.Count > 0 ? PauseInPipeline
+            : _rest.For(_forming.Count);
         if (rest > TimeSpan.Zero)
         {
             if (!_resting)
@@ -212,7 +215,10 @@ internal sealed partial class ReplicatedLog
             Fence();
             _acceptor.Replica.RetainFrom = new Lsn(ulong.MaxValue);
             firstNotCommitted = _observed.Next;
-            firstNotSent = _forming.IsEmpty ? _next : _forming.First;
+            firstNotSent =
+                _refusal is not null ? _flushing.First
+                : _forming.IsEmpty ? _next
+                : _forming.First;
             _forming.Clear();
         }
 
@@ -239,10 +245,11 @@ internal sealed partial class ReplicatedLog
 
     private bool HasRoom(int payloadBytes)
     {
-        var records = _forming.Count + _flushing.Count;
+        var records = _forming.Count + _flushing.Count + _pipelinedRecords;
         if (records == 0)
             return true;
-        var bytes = (long)_forming.RecordBytes + _flushing.RecordBytes + WalRecordCodec.EncodedBytes(payloadBytes);
+        var bytes =
+            _pipelinedBytes + _forming.RecordBytes + _flushing.RecordBytes + WalRecordCodec.EncodedBytes(payloadBytes);
         return records < _bounds.MaxPendingRecords && bytes <= _bounds.MaxPendingBytes;
     }
 
@@ -292,8 +299,16 @@ internal sealed partial class ReplicatedLog
             return;
         }
 
+        bool start;
         lock (_gate)
+        {
             (_localDurable, _atDiskSince) = (batch.Last, null);
+            if (IsFar)
+                AddToPipeline();
+            start = TryStart();
+        }
+        if (start)
+            _schedule(_flush);
         Progress();
     }
 
@@ -304,6 +319,7 @@ internal sealed partial class ReplicatedLog
         {
             _window.Add(new RecentBatches.Batch(batch.First, batch.Last, batch.Bytes.ToArray()));
             _sealed = batch.Last;
+            MeasureRoundTrip();
             TrimWindow();
         }
 
@@ -349,28 +365,35 @@ internal sealed partial class ReplicatedLog
                 return;
             }
 
-            if (Observed(last))
-                _schedule(_flush);
+            if (Observed(last) is { } next)
+                _schedule(next);
             completions?.Invoke();
         }
 
         CompleteWaiters();
     }
 
-    /// <returns>Whether the next batch is to be started.</returns>
-    private bool Observed(Lsn last)
+    /// <returns>What to do with the next batch now; null for nothing.</returns>
+    private Action? Observed(Lsn last)
     {
         lock (_gate)
         {
             _observing = false;
             _observed = last;
-            if (_flushing.IsEmpty || last < _flushing.Last)
-                return false;
-            _rest.Arrived(_flushing.Count, _forming.Count);
-            _options.Pace?.NoteCommit(_time.GetElapsedTime(_sentAt));
-            _flushing.Clear();
-            _busy = false;
-            return TryStart();
+            RemoveCommittedFromPipeline();
+            if (_pipeline.Count == 0 && _refusal is { } refusal)
+            {
+                _refusal = null;
+                return refusal;
+            }
+            if (!_flushing.IsEmpty && last >= _flushing.Last)
+            {
+                _rest.Arrived(_flushing.Count, _forming.Count);
+                _options.Pace?.NoteCommit(_time.GetElapsedTime(_sentAt));
+                _flushing.Clear();
+                _busy = false;
+            }
+            return TryStart() ? _flush : null;
         }
     }
 
@@ -399,9 +422,14 @@ internal sealed partial class ReplicatedLog
         Lsn first;
         lock (_gate)
         {
+            _atDiskSince = null;
+            if (_pipeline.Count > 0)
+            {
+                _refusal = () => RefuseAll(exception);
+                return;
+            }
             first = _flushing.First;
             _refusing = true;
-            _atDiskSince = null;
             _flushing.Clear();
             _forming.Clear();
         }

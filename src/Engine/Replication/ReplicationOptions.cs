@@ -88,4 +88,7 @@ public sealed record ReplicationOptions
 
     /// <summary>Bytes of records that a follower keeps in memory until they are committed.</summary>
     public int MaxUnappliedBytes { get; init; } = 8 << 20;
+
+    /// <summary>From this round trip to a quorum on, a leader keeps several batches under way.</summary>
+    public TimeSpan LongRoundTrip { get; init; } = TimeSpan.FromMilliseconds(10);
 }

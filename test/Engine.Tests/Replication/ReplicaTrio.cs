@@ -168,6 +168,9 @@ internal sealed class ReplicaTrio
     /// <summary>Whether each block of a snapshot is lost, which its sender learns after a second.</summary>
     public bool LosesBlocks { get; set; }
 
+    /// <summary>How long each append and each heartbeat takes.</summary>
+    public TimeSpan RoundTrip { get; set; }
+
     /// <summary>A node of a version that does not heed what <see cref="AppendRequest.HasForgotten"/> says.</summary>
     public string? Older { get; set; }
 
@@ -266,6 +269,7 @@ internal sealed class ReplicaTrio
 
         public async Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request)
         {
+            await Task.Delay(trio.RoundTrip, trio.Time);
             if (!request.Records.IsEmpty && trio.SlowAppends.TryGetValue(to.Node, out var delay))
                 await Task.Delay(delay, trio.Time);
             return await Call(to, replica => trio.Append(replica, request));

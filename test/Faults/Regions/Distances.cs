@@ -43,7 +43,7 @@ internal static class Distances
             await TimeAsync("a write from another region", HttpMethod.Put, eu, inUs, 1.25 * roundTrip) >= roundTrip
         );
 
-        // A range has one batch under way, so a write may first wait for the one before it.
+        // No write waits for the batch before it.
         await Task.WhenAll(
             Enumerable
                 .Range(1, 4)
@@ -53,7 +53,7 @@ internal static class Distances
                         HttpMethod.Put,
                         us,
                         everywhere,
-                        2.5 * roundTrip
+                        1.25 * roundTrip
                     )
                 )
         );
