@@ -17,6 +17,11 @@ public sealed class LeaseLoadTests(ITestOutputHelper output)
 {
     private const int GrantsAtOnce = 32;
 
+    /// <summary>
+    /// Else a short stall opens a connection for each holder, and the process runs out of descriptors.
+    /// </summary>
+    private const int RenewalsAtOnce = 1000;
+
     /// <summary>One lease of so many has a key.</summary>
     private const int KeyEvery = 10;
 
@@ -37,6 +42,7 @@ public sealed class LeaseLoadTests(ITestOutputHelper output)
     {
         await using var cluster = await LeaseHttp.StartAsync(3);
         using var death = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        using var turns = new SemaphoreSlim(RenewalsAtOnce);
         var holders = new Task[Leases];
         var idle = await CoresAsync(TimeToLive);
         await Parallel.ForAsync(
@@ -47,7 +53,7 @@ public sealed class LeaseLoadTests(ITestOutputHelper output)
             {
                 var node = cluster.Nodes[i % cluster.Nodes.Count];
                 var id = await node.GrantAsync("10s");
-                holders[i] = RenewAsync(node, id, death.Token);
+                holders[i] = RenewAsync(node, id, turns, death.Token);
                 if (i % KeyEvery == 0)
                     await node.ExpectAsync(201, $"PUT /v1/kv/default/held/{i}?lease={id}", "1");
             }
@@ -79,7 +85,7 @@ public sealed class LeaseLoadTests(ITestOutputHelper output)
         double Percentile(int percent) => renewals[renewals.Length * percent / 100].TotalMilliseconds;
     }
 
-    private async Task RenewAsync(ClusterNode node, string id, CancellationToken death)
+    private async Task RenewAsync(ClusterNode node, string id, SemaphoreSlim turns, CancellationToken death)
     {
         for (var pause = TimeToLive / 3 * Random.Shared.NextDouble(); ; )
         {
@@ -87,7 +93,9 @@ public sealed class LeaseLoadTests(ITestOutputHelper output)
             if (death.IsCancellationRequested)
                 return;
             var sent = Stopwatch.GetTimestamp();
+            await turns.WaitAsync(Token);
             var reply = await node.SendAsync($"POST /v1/leases/{id}/renew");
+            turns.Release();
             var took = Stopwatch.GetElapsedTime(sent);
             Assert.True(reply.Status != 410, "a lease has ended");
             if (reply.Status == 200)
