@@ -85,8 +85,9 @@ for bytes in ${SIZES:-256 16384}; do
         cases=("${sides[@]/%/ $work}")
         [ $work = read ] || [ -z "${silos[graindb]:-}" ] || cases+=("graindb bare")
         for each in "${cases[@]}"; do drive "${each% *}" "${each#* }" "$warm" >/dev/null; done
-        for _ in $(seq "${ROUNDS:-5}"); do
-            for each in "${cases[@]}"; do drive "${each% *}" "${each#* }" "${SECS:-4}" >>"$scratch/$bytes $each"; done
+        for round in $(seq "${ROUNDS:-5}"); do
+            mapfile -t turns < <(rotated "$round" "${cases[@]}")
+            for each in "${turns[@]}"; do drive "${each% *}" "${each#* }" "${SECS:-4}" >>"$scratch/$bytes $each"; done
         done
         for each in "${cases[@]}"; do
             file="$scratch/$bytes $each"

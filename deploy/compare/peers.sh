@@ -87,3 +87,20 @@ start_redis() { # port: a primary and two replicas, each of which syncs every wr
         await redis-cli -p $(($1 + node)) ping
     done
 }
+
+start_etcd() { # port: three members, on this port and the next five
+    local node members=()
+    for node in 0 1 2; do members+=("e$node=http://127.0.0.1:$(($1 + 3 + node))"); done
+    for node in 0 1 2; do
+        start etcd etcd --name "e$node" --data-dir "$scratch/etcd$node" --logger zap --log-level warn \
+            --{listen,advertise}-client-urls="http://127.0.0.1:$(($1 + node))" \
+            --{listen,initial-advertise}-peer-urls="${members[node]#*=}" \
+            --initial-cluster "$(IFS=, && echo "${members[*]}")" --quota-backend-bytes $((8 << 30))
+    done
+    await curl -fs "http://127.0.0.1:$1/health"
+}
+
+rotated() { # round words...: each on a line, with another one first in each round
+    local words=("${@:2}") first=$(($1 % ($# - 1)))
+    printf '%s\n' "${words[@]:first}" "${words[@]:0:first}"
+}

@@ -1,11 +1,7 @@
-// Drives etcd over gRPC with its own client, and GrainDb and etcd's JSON gateway over HTTP/1.1: what compare-etcd.sh
-// needs beside wrk, with the same work and the same output as its Lua files. Builds with Debian's
-// golang-etcd-server-dev:
+// Drives etcd over gRPC with its own client, and Redis with WAIT, which redis-benchmark cannot send. It is a part of
+// compare-peers.sh, with the same work and the same output as graindb.lua. Builds with Debian's golang-etcd-server-dev:
 //
 //	GO111MODULE=off GOPATH=/usr/share/gocode go build -o client
-//
-// Closed loop, or with -rate an open one: operations are due at a fixed rate, and their time counts from when they were
-// due. Over HTTP there is put and get, with one connection for each client.
 package main
 
 import (
@@ -27,18 +23,21 @@ import (
 const connections = 8 // HTTP/2 connections that the clients share
 
 func main() {
-	protocol := flag.String("protocol", "grpc", "grpc, json, graindb")
+	protocol := flag.String("protocol", "etcd", "etcd, redis")
 	endpoints := flag.String("endpoints", "", "URLs, with commas")
-	work := flag.String("work", "put", "put, get, conditional, scan, transfer")
+	work := flag.String("work", "put", "put, get, scan, transfer; for etcd also fill")
 	clients := flag.Int("clients", 64, "requests at a time")
 	seconds := flag.Int("seconds", 6, "")
 	keys := flag.Int("keys", 100000, "0: one key only")
-	rate := flag.Float64("rate", 0, "operations per second; 0: as fast as answers come")
 	flag.Parse()
 
 	value := strings.Repeat("v", 256)
 	operations := connect(*protocol, *endpoints, *clients, *work, *keys, value)
-	var due, failed int64
+	if *work == "fill" {
+		fill(*endpoints, *keys, value)
+		return
+	}
+	var failed int64
 	latencies := make([][]time.Duration, *clients)
 	begin := time.Now()
 	end := begin.Add(time.Duration(*seconds) * time.Second)
@@ -50,12 +49,6 @@ func main() {
 			random := rand.New(rand.NewSource(int64(number)*7919 + begin.UnixNano()))
 			for {
 				from := time.Now()
-				if *rate > 0 {
-					from = begin.Add(time.Duration(float64(atomic.AddInt64(&due, 1)) / *rate * float64(time.Second)))
-					if wait := time.Until(from); wait > 0 && from.Before(end) {
-						time.Sleep(wait)
-					}
-				}
 				if !from.Before(end) {
 					return
 				}
@@ -90,7 +83,7 @@ func connect(
 	operations := make([]func(*rand.Rand) bool, clients)
 	var shared []*clientv3.Client
 	for i := range operations {
-		if protocol == "grpc" {
+		if protocol == "etcd" {
 			if i < connections {
 				one, err := clientv3.New(clientv3.Config{
 					Endpoints:   strings.Split(endpoints, ","),
@@ -103,13 +96,8 @@ func connect(
 			operations[i] = func(random *rand.Rand) bool { return operate(client, work, keys, value, random) }
 			continue
 		}
-		client, err := dial(endpoints, value)
-		orExit(err)
-		do := client.graindb
-		if protocol == "json" {
-			do = client.json
-		}
-		operations[i] = func(random *rand.Rand) bool { return do(work, keyOf(keys, random)) }
+		client := dialRedis(endpoints)
+		operations[i] = func(random *rand.Rand) bool { return client.operate(work, keys, value, random) }
 	}
 	return operations
 }
@@ -148,12 +136,6 @@ func operate(client *clientv3.Client, work string, keys int, value string, rando
 	case "get":
 		answer, err := client.Get(ctx, key())
 		return err == nil && len(answer.Kvs) == 1 && len(answer.Kvs[0].Value) == len(value)
-	case "conditional":
-		one := key()
-		answer, err := client.Txn(ctx).
-			If(clientv3.Compare(clientv3.Value(one), "=", value)).
-			Then(clientv3.OpPut(one, value)).Commit()
-		return err == nil && answer.Succeeded
 	case "scan":
 		first := random.Intn(keys - 101)
 		answer, err := client.Get(ctx, name(first), clientv3.WithRange(name(first+100)), clientv3.WithLimit(100))
@@ -200,4 +182,18 @@ func transfer(ctx context.Context, client *clientv3.Client, from string, to stri
 		}
 	}
 	return false
+}
+
+// fill writes every key of etcd, which takes at most 128 operations in a transaction.
+func fill(endpoint string, keys int, value string) {
+	client, err := clientv3.NewFromURL(endpoint)
+	orExit(err)
+	var puts []clientv3.Op
+	for number := 0; number < keys; number++ {
+		if puts = append(puts, clientv3.OpPut(name(number), value)); len(puts) == 128 || number == keys-1 {
+			_, err = client.Txn(context.Background()).Then(puts...).Commit()
+			orExit(err)
+			puts = nil
+		}
+	}
 }

@@ -24,6 +24,13 @@ if (args is ["lock-figures", var endpoints])
     return 0;
 }
 
+// deploy/compare-peers.sh runs this.
+if (args is ["peer-loads", var keys])
+{
+    await PeerLoads.RunAsync(int.Parse(keys), Console.In, Console.Out);
+    return 0;
+}
+
 // dotnet run -c Release --project test/Tools/Benchmarks -- grain-figures
 if (args is ["grain-figures"])
 {

@@ -1,0 +1,129 @@
+# shellcheck shell=bash disable=SC2153,SC2154 # compare-peers.sh and peers.sh set the variables
+# For compare-peers.sh: fills each side, and puts a load on it. A load prints `rate=… p50=… p99=… errors=…`.
+
+loadtool=$repository/test/Tools/LoadTool/$built/loadtool
+accounts=1000
+declare -A port=([graindb]=$base [before]=$((base + 6)) [etcd]=$((base + 12)) [redis]=$((base + 18)))
+declare -A program=([graindb]=${BINARY:-$repository/src/Silo/$built/graindb} [before]=${BEFORE:-})
+
+# One process runs all rounds of the .NET clients, so that its code stays compiled.
+coproc dotnet { exec "$repository/test/Tools/Benchmarks/$built/GrainDb.Benchmarks" peer-loads "$KEYS"; }
+
+is_graindb() { [ -n "${program[$1]:-}" ]; }
+
+can_run() { # side case
+    is_graindb "$1" || [[ $1 != etcd && $2 =~ ^(get|put): ]] ||
+        [[ $1 != multiplexed && $2 =~ ^(get|scan|put|transfer)$ ]]
+}
+
+prepare() { # side
+    if [[ $1 =~ etcd|redis && ! -e $scratch/client ]]; then
+        GO111MODULE=off GOPATH=/usr/share/gocode env -C "$repository/deploy/compare/client" \
+            go build -o "$scratch/client"
+    fi
+    case $1 in
+        graindb | before)
+            start_graindb "$1" "${program[$1]}" "${port[$1]}"
+            create "$1" partitions '{"partitioning":"hash","partitions":32}'
+            load_loadtool "$(urls "${port[$1]}")" transfer 1 # creates the keyspace of the accounts
+            load_dotnet "$1" fill 64 0
+            ;;
+        postgres | multiplexed)
+            [ -z "${postgres_port:-}" ] || return 0
+            start_postgres $((base + 21)) 1GB
+            sql -c 'CREATE TABLE kv (k text PRIMARY KEY, v bytea NOT NULL)' \
+                -c 'CREATE TABLE accounts (id int PRIMARY KEY, balance bigint CHECK (balance >= 0))' \
+                -c "INSERT INTO accounts SELECT generate_series(0, $accounts - 1), 1000000"
+            load_dotnet postgres fill 64 0
+            sql -c 'CLUSTER kv USING kv_pkey' -c 'VACUUM ANALYZE'
+            ;;
+        redis)
+            start_redis "${port[redis]}"
+            load_dotnet redis fill 64 0
+            ;;
+        etcd)
+            start_etcd "${port[etcd]}"
+            "$scratch/client" -endpoints "$(etcd_leader)" -work fill -keys "$KEYS"
+            ;;
+        *) echo "compare-peers: there is no side $1" >&2 && exit 2 ;;
+    esac >/dev/null
+}
+
+create() { curl -fsS -X PUT --json "$3" "http://127.0.0.1:${port[$1]}/v1/keyspaces/$2"; } # side keyspace settings
+
+leader() { # side keyspace: of its first range
+    local node
+    node=$(curl -fsS -o /dev/null -D - "http://127.0.0.1:${port[$1]}/v1/kv/$2?limit=1" | grep -oP 'node=n\K\d')
+    echo "http://127.0.0.1:$((port[$1] + node))"
+}
+
+etcd_leader() {
+    local url
+    for url in $(urls "${port[etcd]}" | tr , ' '); do
+        [[ $(curl -fsS "$url/metrics") != *"etcd_server_is_leader 1"* ]] || echo "$url"
+    done
+}
+
+load_dotnet() { # side work tasks seconds
+    local client=$1 connection line
+    case $1 in
+        redis) connection=127.0.0.1:${port[redis]} ;;
+        postgres | multiplexed)
+            client=postgres connection="Host=127.0.0.1;Port=$postgres_port;Username=postgres"
+            connection+=";MaxAutoPrepare=10;NoResetOnClose=true;MaxPoolSize=64"
+            [ "$1" = postgres ] || connection+=";Multiplexing=true"
+            ;;
+        *) client=graindb connection=$(urls "${port[$1]}") ;;
+    esac
+    echo "$client $connection ${*:2}" >&"${dotnet[1]}"
+    read -r line <&"${dotnet[0]}"
+    echo "$line"
+}
+
+load_loadtool() { # urls work seconds options...
+    "$loadtool" run --endpoints "$1" --workload "$2" --duration "$3s" --warmup 1s --keys "$KEYS" "${@:4}" |
+        awk -v work="$2" '$1 == work { print "rate=" $2, "p50=" $6, "p99=" $8, "errors=" $5, "warmup=1" }'
+}
+
+load_wrk() { # side work connections seconds
+    WORK=$2 wrk -t1 -c"$3" -d"$4s" --timeout 10s -s "$repository/deploy/compare/graindb.lua" \
+        "$(leader "$1" default)" | grep '^rate='
+}
+
+load() { # side case seconds
+    local keys=$KEYS
+    [ "$2" != transfer ] || keys=$accounts
+    case $1/$2 in
+        */*:*) load_dotnet "$1" "${2%:*}" "${2#*:}" "$3" ;;
+        postgres/*)
+            PGOPTIONS='-c enable_seqscan=off -c enable_bitmapscan=off' pgbench -n -h 127.0.0.1 -p "$postgres_port" \
+                -U postgres -M prepared -c 64 -T "$3" -D keys="$keys" -f "$repository/deploy/compare/$2.sql" |
+                awk '/^number of failed/ { failed = $5 } /^tps/ { print "rate=" $3, "p50=- p99=- errors=" failed }'
+            ;;
+        redis/*)
+            "$scratch/client" -protocol redis -endpoints "127.0.0.1:${port[redis]}" -work "$2" -seconds "$3" \
+                -keys "$keys"
+            ;;
+        etcd/*) "$scratch/client" -endpoints "$(etcd_leader)" -work "$2" -seconds "$3" -keys "$keys" ;;
+        */transfer) load_loadtool "$(leader "$1" transfer)" transfer "$3" ;;
+        */tail) load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load" ;;
+        */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
+        */partitions) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
+        */orders)
+            "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
+                /per second/ { rate = $(NF - 2) }
+                /^start to end/ { print "rate=" rate, "p50=" $5, "p99=" $11, "errors=0" }'
+            ;;
+        */lone) load_wrk "$1" put 1 "$3" ;;
+        *) load_wrk "$1" "$2" 64 "$3" ;;
+    esac
+}
+
+measure() { # side case seconds: prints operations a second, microseconds of the servers for each, p50 and p99
+    local servers=${1/multiplexed/postgres} before
+    before=$(microseconds "$servers")
+    load "$@" >"$scratch/report"
+    grep -qw 'errors=0' "$scratch/report" || { echo "compare-peers: $1 $2: $(cat "$scratch/report")" >&2; exit 1; }
+    awk -F '[ =]' -v used=$(($(microseconds "$servers") - before)) -v seconds="$3" \
+        '{ printf "%d %.0f %s %s\n", $2, used / $2 / (seconds + $10), $4, $6 }' "$scratch/report"
+}
