@@ -38,7 +38,8 @@ internal static class MediaType
     }
 
     /// <summary>Returns the type for an answer; the default if the stored one is not valid in a header.</summary>
-    public static string ToServe(string stored) => stored.Length != 0 && IsServable(stored) ? stored : Default;
+    public static string ToServe(string stored) =>
+        stored is Default or Json or Text || IsServable(stored) ? stored : Default;
 
     /// <remarks>
     /// Not by <c>MediaTypeHeaderValue</c>: that refuses parameters that clients send and that were stored, such as a

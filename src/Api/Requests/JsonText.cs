@@ -11,7 +11,11 @@ namespace GrainDb.Api.Requests;
 internal static class JsonText
 {
     private const int LongestEscape = 6;
-    private const int BytesOnStack = 1024;
+    private const int ScratchBytes = 16 << 10;
+
+    /// <summary>Not on the stack, which would be cleared for each text.</summary>
+    [ThreadStatic]
+    private static byte[]? _scratch;
 
     private static readonly SearchValues<byte> Escaped = SearchValues.Create([
         .. Enumerable.Range(0, ' ').Select(code => (byte)code),
@@ -23,11 +27,12 @@ internal static class JsonText
     public static void Write(Utf8JsonWriter writer, ReadOnlySpan<byte> name, ReadOnlySpan<byte> ascii)
     {
         writer.WritePropertyName(name);
-        var most = 2 + ascii.Length + ((LongestEscape - 1) * CountEscapes(ascii));
-        byte[]? rented = null;
-        Span<byte> text =
-            most <= BytesOnStack ? stackalloc byte[BytesOnStack] : (rented = ArrayPool<byte>.Shared.Rent(most));
-        writer.WriteRawValue(text[..Quote(ascii, text)], skipInputValidation: true);
+        var rented =
+            ascii.Length <= (ScratchBytes - 2) / LongestEscape
+                ? null
+                : ArrayPool<byte>.Shared.Rent(2 + ascii.Length + ((LongestEscape - 1) * CountEscapes(ascii)));
+        var text = rented ?? (_scratch ??= new byte[ScratchBytes]);
+        writer.WriteRawValue(text.AsSpan(0, Quote(ascii, text)), skipInputValidation: true);
         if (rented is not null)
             ArrayPool<byte>.Shared.Return(rented);
     }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 
@@ -81,14 +82,20 @@ public readonly record struct Timestamp([property: Id(0)] ulong Value) : ICompar
     public int CompareTo(Timestamp other) => Value.CompareTo(other.Value);
 
     /// <summary>16 lower-case hex digits.</summary>
-    public override string ToString() => Value.ToString("x16", CultureInfo.InvariantCulture);
+    public override string ToString() => Convert.ToHexStringLower(ToBigEndian(stackalloc byte[sizeof(ulong)]));
 
     /// <summary>Writes the text in UTF-8, <see cref="Digits"/> bytes.</summary>
     /// <exception cref="ArgumentException"><paramref name="utf8"/> is shorter than <see cref="Digits"/>.</exception>
     public void Format(Span<byte> utf8)
     {
-        if (!Value.TryFormat(utf8, out _, "x16", CultureInfo.InvariantCulture))
+        if (!Convert.TryToHexStringLower(ToBigEndian(stackalloc byte[sizeof(ulong)]), utf8, out _))
             throw new ArgumentException($"A timestamp needs {Digits} bytes; the span has {utf8.Length}.", nameof(utf8));
+    }
+
+    private Span<byte> ToBigEndian(Span<byte> bytes)
+    {
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, Value);
+        return bytes;
     }
 
     /// <summary>Order.</summary>
