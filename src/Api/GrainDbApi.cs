@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
 using GrainDb.Api.Backups;
+using GrainDb.Api.Bundles;
 using GrainDb.Api.Changes;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Crdts;
@@ -83,6 +84,7 @@ public static class GrainDbApi
         services.AddSingleton<IntervalsApi>();
         services.AddSingleton<HistoryApi>();
         services.AddSingleton<BatchApi>();
+        services.AddSingleton<BundleApi>();
         services.AddSingleton<WatchApi>();
         services.AddSingleton<TransactionsApi>();
         services.AddSingleton<TransactionKeysApi>();
@@ -200,6 +202,9 @@ public static class GrainDbApi
             .MapKeyspaces(services.GetRequiredService<KeyspacesApi>());
         routes.Needing(Permission.Reader, Permission.Operator).MapRing(services.GetRequiredService<RingApi>());
         routes.Needing(Permission.Reader, Permission.Operator).MapRanges(services.GetRequiredService<RangesApi>());
+        var forClients = routes.Needing(Permission.ScopedReader, Permission.ScopedReader);
+        services.GetRequiredService<BundleApi>().Map(forClients);
+        new LayoutApi(services.GetRequiredService<IKeyspaceDirectory>()).Map(forClients);
         routes.MapAdmin(services.GetRequiredService<AdminApi>());
         // Hosts that were written for earlier versions register none.
         if (services.GetService<IClusterTopology>() is { } topology)

@@ -147,5 +147,5 @@ public sealed class EventualKeyspace<T>
     private string PathOf(Key key) => key.PathBelow("/v1/kv", Name);
 
     private Task<Answer> SendAsync(string operation, Call call, CancellationToken cancellationToken) =>
-        _transport.SendAsync(call.At(_level).Named(operation, Name), cancellationToken);
+        _transport.SendAsync(call.At(_level).Named(operation, Name).Shareable(), cancellationToken);
 }

@@ -21,9 +21,16 @@ public sealed class GrainDbClientOptions
 
     /// <summary>
     /// Whether the client measures the round trip to its endpoints and uses the nearest one that works; true by
-    /// default. If false, it uses the first one that works.
+    /// default. It then also sends a call for a key to that key's leader, if that is one of its endpoints in the same
+    /// region. If false, it uses the first one that works.
     /// </summary>
     public bool PreferNearest { get; set; } = true;
+
+    /// <summary>
+    /// Whether concurrent calls to one endpoint share requests; true by default. Each keeps its own outcome and time
+    /// limit. Turn it off for a proxy that must see each call.
+    /// </summary>
+    public bool ShareRequests { get; set; } = true;
 
     /// <summary>
     /// A PEM file with the root authorities that the client trusts in place of the system's, such as the cluster's
@@ -76,6 +83,9 @@ public sealed class GrainDbClientOptions
                         out var seconds
                     ) && seconds is > 0 and <= LongestTimeoutSeconds:
                     options.Timeout = TimeSpan.FromSeconds(seconds);
+                    break;
+                case "SHAREREQUESTS" when bool.TryParse(value, out var shares):
+                    options.ShareRequests = shares;
                     break;
                 case "PREFERNEAREST" when bool.TryParse(value, out var prefers):
                     options.PreferNearest = prefers;

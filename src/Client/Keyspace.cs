@@ -88,7 +88,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     public async Task<bool> ExistsAsync(Key key, CancellationToken cancellationToken = default)
     {
         // Not HEAD: its 404 has no body that tells a missing key from a missing keyspace.
-        var call = Read(key.PathBelow("/v1/kv", Name)).With("If-None-Match", "*").Named("exists", Name);
+        var call = Read(key.PathBelow("/v1/kv", Name))
+            .With("If-None-Match", "*")
+            .Named("exists", Name)
+            .Shareable(LeaderOfRead(key));
         var answer = await _transport.SendAsync(call, cancellationToken);
         return answer.Failure?.Code != Failure.KeyNotFound && answer.Require() is not null;
     }
@@ -329,11 +332,16 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         return ReadEntry(
             key,
             await _transport.SendAsync(
-                Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter)).Named("get", Name),
+                Read(Call.WithQuery(key.PathBelow("/v1/kv", Name), parameter))
+                    .Named("get", Name)
+                    .Shareable(LeaderOfRead(key)),
                 cancellationToken
             )
         );
     }
+
+    /// <summary>For the other levels the nearest replica will do.</summary>
+    private QualifiedKey? LeaderOfRead(Key key) => _level == ReadLevel.Linearizable ? new(Name, key) : null;
 
     private Call Read(string path) =>
         Call.Harmless(HttpMethod.Get, path, session: _session).With("GrainDb-Consistency", _level.Header);
@@ -376,5 +384,6 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 mediaType: value?.MediaType,
                 session: _session
             )
-            .Named(value is null ? "delete" : "put", Name);
+            .Named(value is null ? "delete" : "put", Name)
+            .Shareable(new(Name, key));
 }

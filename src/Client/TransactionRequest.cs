@@ -164,6 +164,9 @@ public sealed class TransactionRequest
             _writes.Count > 0
                 ? Call.Write(HttpMethod.Post, Path, IdempotencyKey, body, MediaType, session)
                 : Call.Harmless(HttpMethod.Post, Path, body, MediaType, session);
+        // Reads can make the answer too long for a bundle.
+        if (_writes.Count > 0 && _reads.Count == 0)
+            call.Shareable(Writes.Keys.Select(first => new QualifiedKey(first.Keyspace, first.Key)).First());
         var result = new TransactionResult(
             this,
             (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(

@@ -71,7 +71,7 @@ public sealed class ClusterFixture : IAsyncLifetime
     }
 
     /// <summary>Creates what the client has no methods for.</summary>
-    private async Task CreateAsync(string path, string json)
+    public async Task CreateAsync(string path, string json)
     {
         using var body = new StringContent(json, Encoding.UTF8, "application/json");
         using var response = await Cluster.Nodes[0].Http.PutAsync(new Uri(path, UriKind.Relative), body);

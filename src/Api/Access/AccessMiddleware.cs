@@ -88,12 +88,7 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
                 ErrorCode.Forbidden,
                 "This route needs an API key that is not limited to keyspaces."
             );
-        return caller.Rate?.TryTake() == false
-            ? Failure.NotApplied(
-                ErrorCode.RateLimited,
-                $"The limit of this API key is {caller.Key.RequestsPerSecond} requests per second at each node."
-            )
-            : null;
+        return caller.TakeFromRate();
     }
 
     private async ValueTask<Caller?> AuthenticateAsync(HttpContext context, bool isPage, bool admitsStale)

@@ -120,6 +120,15 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
                 Keys = [.. failure.Keys.Where(named => Covers(named.Keyspace, named.Key.Span))],
             };
 
+    /// <summary>Counts a request. Returns the refusal if the key has had too many.</summary>
+    public Failure? TakeFromRate() =>
+        Rate?.TryTake() == false
+            ? Failure.NotApplied(
+                ErrorCode.RateLimited,
+                $"The limit of this API key is {key.RequestsPerSecond} requests per second at each node."
+            )
+            : null;
+
     public bool Owns(TransactionId transaction) => keys.Owns(key.Id, transaction);
 
     public void RequireOwn(TransactionId transaction)

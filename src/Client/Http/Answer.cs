@@ -1,8 +1,10 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Http;
 
@@ -10,6 +12,7 @@ namespace GrainDb.Client.Http;
 internal sealed class Answer
 {
     private readonly HttpResponseHeaders? _headers;
+    private readonly BundlePart _part;
 
     public Answer(HttpResponseMessage response, ReadOnlyMemory<byte> body, Failure? failure)
     {
@@ -22,6 +25,22 @@ internal sealed class Answer
 
     /// <summary>There was no answer.</summary>
     public Answer(Failure failure) => Failure = failure;
+
+    private Answer(BundlePart part, HttpStatusCode status)
+    {
+        (_part, Status, Body) = (part, status, part.Body);
+        MediaType = Header("Content-Type") ?? "application/octet-stream";
+        if (IsSuccess(status))
+            return;
+        var retryAfter = TimeSpan.FromSeconds(
+            int.TryParse(Header("Retry-After"), CultureInfo.InvariantCulture, out var seconds) ? seconds : 0
+        );
+        Failure = Failure.Read(status, retryAfter, MediaType, Body.Span);
+    }
+
+    /// <summary>The request ran in a bundle, which has no room for its answer.</summary>
+    public static Answer LeftOut { get; } =
+        new(Failure.Unanswered("The answer was too long for a bundle.") with { IsOfEndpoint = false });
 
     public HttpStatusCode Status { get; }
 
@@ -41,7 +60,26 @@ internal sealed class Answer
     public DateTimeOffset? ExpiresAt =>
         Header(Call.ExpiresAtHeader) is { } time ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) : null;
 
-    public string? Header(string name) => _headers is null ? null : Find(_headers, name);
+    public static async Task<Answer> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+        if (IsSuccess(response.StatusCode))
+            return new(response, body, failure: null);
+        var retryAfter = response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero;
+        return new(
+            response,
+            body,
+            Failure.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
+        );
+    }
+
+    /// <summary>Reads an answer of a bundle; null if it has no status.</summary>
+    public static Answer? Of(BundlePart part) =>
+        part.Head.IsEmpty ? LeftOut
+        : Utf8Parser.TryParse(part.Head.Span, out int status, out _) ? new(part, (HttpStatusCode)status)
+        : null;
+
+    public string? Header(string name) => _headers is null ? _part.FindHeader(name) : Find(_headers, name);
 
     /// <summary>The same answer with what is known from all attempts.</summary>
     public Answer With(Failure failure)
@@ -67,4 +105,7 @@ internal sealed class Answer
     /// </summary>
     private static string? Find(HttpHeaders headers, string name) =>
         headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;
+
+    private static bool IsSuccess(HttpStatusCode status) =>
+        status is (>= HttpStatusCode.OK and <= HttpStatusCode.MultipleChoices) or HttpStatusCode.NotModified;
 }

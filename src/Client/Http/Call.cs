@@ -1,4 +1,5 @@
-using System.Net.Http.Headers;
+using System.Buffers;
+using GrainDb.Shared.Bundles;
 
 namespace GrainDb.Client.Http;
 
@@ -13,6 +14,9 @@ internal sealed class Call
 
     /// <summary>A drawn key is guaranteed for so long after the client has stopped repeating its request.</summary>
     private static readonly TimeSpan KeyMargin = TimeSpan.FromSeconds(5);
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _head;
 
     private readonly List<(string Name, string Value)> _headers = [];
 
@@ -33,6 +37,12 @@ internal sealed class Call
 
     /// <summary>Its keyspace in spans and metrics; null unless it has exactly one.</summary>
     public string? Keyspace { get; private set; }
+
+    /// <summary>The key whose leader answers it best; null if any node does.</summary>
+    public QualifiedKey? LeaderOf { get; private set; }
+
+    /// <summary>Whether it may share a request with other calls.</summary>
+    public bool MayShare { get; set; }
 
     public ReadOnlyMemory<byte>? Body { get; init; }
 
@@ -131,6 +141,13 @@ internal sealed class Call
         return this;
     }
 
+    /// <summary>Marks a request that a bundle takes: one for a single key, or a whole transaction.</summary>
+    public Call Shareable(QualifiedKey? leaderOf = null)
+    {
+        (MayShare, LeaderOf) = (!(Body?.Length > Bundler.MaxCallBytes), leaderOf);
+        return this;
+    }
+
     public Call At(EventualLevel? level) =>
         With(
             "GrainDb-Consistency",
@@ -162,31 +179,54 @@ internal sealed class Call
     public HttpRequestMessage ToRequest(string address, TimeSpan limit, TimeSpan? repeatsFor = null)
     {
         var request = new HttpRequestMessage(Method, address + Path);
-        foreach (var (name, value) in _headers)
-            Add(request.Headers, name, value);
-        Add(request.Headers, "GrainDb-Timeout", Durations.Format(limit));
-        if (HasDrawnKey && repeatsFor is { } time)
-            Add(request.Headers, "GrainDb-Idempotency-Lifetime", Durations.Format(time + KeyMargin));
-        if (Session?.Token is { } token)
-            Add(request.Headers, "GrainDb-Session", token);
+        WriteHeaders(
+            request.Headers,
+            static (headers, name, value) => headers.TryAddWithoutValidation(name, Checked(name, value)),
+            limit,
+            repeatsFor
+        );
         if (Body is not { } body)
             return request;
         request.Content = new ReadOnlyMemoryContent(body);
         if (MediaType is not null)
-            Add(request.Content.Headers, "Content-Type", MediaType);
+            request.Content.Headers.TryAddWithoutValidation("Content-Type", Checked("Content-Type", MediaType));
         return request;
     }
 
-    /// <summary>
-    /// Adds a header that may come from a user. HttpClient checks it too strictly, since the database stores any media
-    /// type, or not at all: a line break would then begin another header.
-    /// </summary>
-    private static void Add(HttpHeaders headers, string name, string value)
+    /// <summary>The same for a bundle. Its head is valid until this thread makes the next one.</summary>
+    public BundlePart ToPart(TimeSpan limit, TimeSpan? repeatsFor)
     {
-        if (value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            throw new ArgumentException($"{name} has characters other than printable ASCII.", nameof(value));
-        headers.TryAddWithoutValidation(name, value);
+        var head = _head is { Capacity: <= Bundler.MaxCallBytes } ? _head : _head = new();
+        head.ResetWrittenCount();
+        BundlePart.WriteLine(head, Method.Method, ' ', Checked("The path", Path));
+        WriteHeaders(head, Write, limit, repeatsFor);
+        if (Body is not null && MediaType is not null)
+            Write(head, "Content-Type", MediaType);
+        return new(Number: 0, head.WrittenMemory, Body.GetValueOrDefault());
+
+        static void Write(ArrayBufferWriter<byte> head, string name, string value) =>
+            BundlePart.WriteLine(head, name, ':', Checked(name, value));
     }
+
+    private void WriteHeaders<T>(T to, Action<T, string, string> write, TimeSpan limit, TimeSpan? repeatsFor)
+    {
+        foreach (var (name, value) in _headers)
+            write(to, name, value);
+        write(to, "GrainDb-Timeout", Durations.Format(limit));
+        if (HasDrawnKey && repeatsFor is { } time)
+            write(to, "GrainDb-Idempotency-Lifetime", Durations.Format(time + KeyMargin));
+        if (Session?.Token is { } token)
+            write(to, "GrainDb-Session", token);
+    }
+
+    /// <summary>
+    /// Checks a header that may come from a user. HttpClient checks it too strictly, since the database stores any
+    /// media type, or not at all: a line break would then begin another header.
+    /// </summary>
+    private static string Checked(string name, string value) =>
+        value.AsSpan().ContainsAnyExceptInRange(' ', '~')
+            ? throw new ArgumentException($"{name} has characters other than printable ASCII.", nameof(value))
+            : value;
 }
 
 /// <summary>Durations as the API takes them, in whole milliseconds.</summary>

@@ -12,6 +12,9 @@ internal sealed class Endpoints
     /// <summary>A round trip that is longer than the shortest by less than a half and this much is noise.</summary>
     private static readonly TimeSpan Noise = TimeSpan.FromMilliseconds(0.5);
 
+    /// <summary>After so many answers of one node, another one was its predecessor and not behind a balancer.</summary>
+    private const int AnswersOfOneNode = 20;
+
     private readonly TimeProvider _time;
     private readonly Lock _lock = new();
     private readonly Endpoint[] _endpoints;
@@ -57,10 +60,24 @@ internal sealed class Endpoints
             _ranked = ranked;
     }
 
-    public Endpoint Choose()
+    /// <param name="leader">
+    /// Is chosen if it works, and is in the region of the nearest one. A node there finds out sooner than the client
+    /// that another region is cut off.
+    /// </param>
+    public Endpoint Choose(Endpoint? leader = null)
     {
         lock (_lock)
         {
+            if (
+                leader is { IsBalancer: false }
+                && !_ranked[0].IsBalancer
+                && leader.Region == _ranked[0].Region
+                && (leader.Rest == TimeSpan.Zero || leader.DeservesTrial)
+            )
+            {
+                leader.DeservesTrial = false;
+                return leader;
+            }
             var now = _time.GetUtcNow();
             foreach (var endpoint in _ranked)
             {
@@ -83,6 +100,17 @@ internal sealed class Endpoints
     {
         lock (_lock)
             (endpoint.Rest, endpoint.IsUntrusted) = (TimeSpan.Zero, false);
+    }
+
+    /// <summary>Notes which node has answered at an endpoint.</summary>
+    public void Identify(Endpoint endpoint, string node, string region)
+    {
+        lock (_lock)
+        {
+            endpoint.Suspicion =
+                (endpoint.Node ?? node) == node ? Math.Max(0, endpoint.Suspicion - 1) : AnswersOfOneNode;
+            (endpoint.Node, endpoint.Region, endpoint.DeservesTrial) = (node, region, endpoint.Rest > TimeSpan.Zero);
+        }
     }
 
     public void Failed(Endpoint endpoint)
@@ -147,6 +175,21 @@ internal sealed class Endpoints
 
         /// <summary>Whether its last attempt ended because the client refused its certificate.</summary>
         public bool IsUntrusted { get; set; }
+
+        /// <summary>
+        /// The node that last answered there, and its region; null until <see cref="Leaders"/> has asked.
+        /// </summary>
+        public string? Node { get; set; }
+
+        public string? Region { get; set; }
+
+        /// <summary>Whether it has answered in the background since its last call as a leader.</summary>
+        public bool DeservesTrial { get; set; }
+
+        /// <summary>How often the same node must still answer there, after another one has.</summary>
+        public int Suspicion { get; set; }
+
+        public bool IsBalancer => Suspicion > 0;
 
         public override string ToString() => Address;
     }

@@ -1,11 +1,12 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 
 namespace GrainDb.Client.Http;
 
 /// <summary>
-/// Sends requests: to the nearest endpoint that works, and again after a failure, as far as <see cref="RetryRules"/>
-/// and the time limit allow.
+/// Sends requests: to the leader of their key or the nearest endpoint that works, and again after a failure, as far as
+/// <see cref="RetryRules"/> and the time limit allow.
 /// </summary>
 internal sealed class Transport : IDisposable
 {
@@ -15,6 +16,8 @@ internal sealed class Transport : IDisposable
     private readonly HttpClient _http;
     private readonly Endpoints _endpoints;
     private readonly DistanceProbe? _probe;
+    private readonly Leaders? _leaders;
+    private readonly Dictionary<Endpoints.Endpoint, Bundler> _bundlers;
     private readonly TimeProvider _time;
 
     /// <summary>Never disposed, because calls still look at its token afterwards. It has no timer.</summary>
@@ -27,6 +30,10 @@ internal sealed class Transport : IDisposable
         if (!string.IsNullOrEmpty(options.ApiKey))
             _http.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {options.ApiKey}");
         _probe = options.PreferNearest && _endpoints.Count > 1 ? new DistanceProbe(_endpoints, _http, time) : null;
+        _leaders = _probe is null ? null : new Leaders(_endpoints, AskQuietlyAsync, time);
+        _bundlers = options.ShareRequests
+            ? _endpoints.All.ToDictionary(endpoint => endpoint, endpoint => new Bundler(endpoint.Address, _http, time))
+            : [];
         _time = time;
         Timeout = options.Timeout;
     }
@@ -35,6 +42,9 @@ internal sealed class Transport : IDisposable
     public TimeSpan Timeout { get; private set; }
 
     public TimeProvider Time => _time;
+
+    /// <summary>Null if the client goes to no leaders.</summary>
+    public Leaders? Leaders => _leaders;
 
     public int EndpointCount => _endpoints.Count;
 
@@ -89,16 +99,20 @@ internal sealed class Transport : IDisposable
         var began = _time.GetTimestamp();
         var isUnknown = false;
         var left = Timeout;
+        var range = call.LeaderOf is { } key ? _leaders?.Find(key) : null;
         for (var attempts = 1; ; attempts++)
         {
             // An unanswered attempt may lie in a node that hangs, and run much later: ask for the full guarantee.
             var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
-            var answer = await TryAsync(Choose(), call, limit, isUnknown ? null : Timeout, cancellationToken);
+            var endpoint = Choose(attempts == 1 ? range?.Leader : null);
+            var answer = await TryAsync(endpoint, call, limit, isUnknown ? null : Timeout, cancellationToken);
+            range?.Learn(answer);
             if (answer.Failure is not { } failure)
                 return answer;
             if (!RetryRules.MayRepeat(failure, call.IsInTransaction))
                 return answer.With(RetryRules.Conclude(failure, call, isUnknown));
 
+            call.MayShare &= attempts < _endpoints.Count; // a proxy may fail only bundles
             call.MayArriveAgain |= failure.Outcome == Outcome.Unknown;
             isUnknown |= call.IsWrite && failure.Outcome == Outcome.Unknown;
             var pause = RetryRules.PauseAfter(failure, attempts, _endpoints.Count);
@@ -142,11 +156,32 @@ internal sealed class Transport : IDisposable
         // Cheaper than a linked source.
         using var link = cancellationToken.UnsafeRegister(Cancel, ending);
         using var disposal = Disposed.UnsafeRegister(Cancel, ending);
+        // A bundle cannot continue a trace.
+        var bundler =
+            call.MayShare && Activity.Current is not { Recorded: true } ? _bundlers.GetValueOrDefault(endpoint) : null;
         try
         {
-            using var request = call.ToRequest(endpoint.Address, limit, repeatsFor);
-            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, ending.Token);
-            var answer = Note(endpoint, await ReadAsync(response, ending.Token));
+            Answer? answer = null;
+            if (
+                bundler?.Enter() == true
+                && !ending.IsCancellationRequested
+                && call.ToPart(limit, repeatsFor) is { Length: <= Bundler.MaxCallBytes } part
+            )
+            {
+                answer = await bundler.SendAsync(part, ending.Token);
+                call.MayShare = answer != Answer.LeftOut;
+            }
+            if (answer is null || (answer == Answer.LeftOut && !call.IsWrite))
+            {
+                using var request = call.ToRequest(endpoint.Address, limit, repeatsFor);
+                using var response = await _http.SendAsync(
+                    request,
+                    HttpCompletionOption.ResponseHeadersRead,
+                    ending.Token
+                );
+                answer = await Answer.ReadAsync(response, ending.Token);
+            }
+            answer = Note(endpoint, answer);
             call.Session?.Advance(answer);
             return answer;
         }
@@ -154,6 +189,10 @@ internal sealed class Transport : IDisposable
         {
             ThrowIfDisposed();
             return Note(endpoint, new Answer(Explain(endpoint, exception)));
+        }
+        finally
+        {
+            bundler?.Leave();
         }
 
         static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
@@ -189,7 +228,7 @@ internal sealed class Transport : IDisposable
             }
 
             using (response)
-                answer = await ReadAsync(response, ending.Token);
+                answer = await Answer.ReadAsync(response, ending.Token);
         }
         catch (Exception exception) when (IsNoAnswer(exception, cancellationToken))
         {
@@ -214,6 +253,8 @@ internal sealed class Transport : IDisposable
     {
         _disposed.Cancel();
         _http.Dispose();
+        foreach (var bundler in _bundlers.Values)
+            bundler.Dispose();
     }
 
     /// <summary>
@@ -223,10 +264,26 @@ internal sealed class Transport : IDisposable
         exception is HttpRequestException or IOException or SocketException
         || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
-    private Endpoints.Endpoint Choose()
+    private Endpoints.Endpoint Choose(Endpoints.Endpoint? leader = null)
     {
         _ = _probe?.MeasureIfDueAsync();
-        return _endpoints.Choose();
+        return _endpoints.Choose(leader);
+    }
+
+    /// <summary>Sends a GET whose answer does not show that the endpoint works; null without an answer.</summary>
+    private async Task<Answer?> AskQuietlyAsync(string url)
+    {
+        using var late = new CancellationTokenSource(Leaders.ShortestInterval, _time);
+        try
+        {
+            using var response = await _http.GetAsync(new Uri(url), late.Token);
+            return await Answer.ReadAsync(response, late.Token);
+        }
+        catch (Exception exception)
+            when (exception is ObjectDisposedException || IsNoAnswer(exception, CancellationToken.None))
+        {
+            return null;
+        }
     }
 
     private Answer Note(Endpoints.Endpoint endpoint, Answer answer)
@@ -242,22 +299,6 @@ internal sealed class Transport : IDisposable
 
         // Another endpoint may have a good certificate. If none has, waiting does not help.
         return _endpoints.AreAllUntrusted ? answer.With(failure with { IsTemporary = false }) : answer;
-    }
-
-    private static async Task<Answer> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken)
-    {
-        var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        if (
-            response.IsSuccessStatusCode
-            || response.StatusCode is HttpStatusCode.MultipleChoices or HttpStatusCode.NotModified
-        )
-            return new(response, body, failure: null);
-        var retryAfter = response.Headers.RetryAfter?.Delta ?? TimeSpan.Zero;
-        return new(
-            response,
-            body,
-            Failure.Read(response.StatusCode, retryAfter, response.Content.Headers.ContentType?.MediaType, body)
-        );
     }
 
     private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) =>

@@ -116,7 +116,12 @@ internal sealed record RowDocument
     }
 }
 
+internal sealed record LayoutDocument(string Node, string Region, bool Hashed, List<RangeStart>? Ranges);
+
+internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
+
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(LayoutDocument))]
 [JsonSerializable(typeof(ProblemDocument))]
 [JsonSerializable(typeof(KeyspaceDocument))]
 [JsonSerializable(typeof(KeyspaceList))]

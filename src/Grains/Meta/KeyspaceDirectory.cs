@@ -1,14 +1,22 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Grains.Meta;
 
 /// <summary>The keyspaces out of this node's view of the catalog.</summary>
-internal sealed class KeyspaceDirectory(MetaRequests requests) : IKeyspaceDirectory
+internal sealed class KeyspaceDirectory(MetaRequests requests, MetaCache meta, NodeOptions node, ILeaderHost host)
+    : IKeyspaceDirectory
 {
     public async ValueTask<KeyspaceDescriptor?> FindAsync(
         string name,
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) => (await requests.FindKeyspaceAsync(name, timeout, cancellationToken))?.Keyspace;
+
+    public KeyspaceLayout? FindLayout(string name) =>
+        meta.Current?.FindActive(name) is { } map
+            ? new(node.Name, node.Region, map.Ranges, range => host.FindLeader(range) is not null)
+            : null;
 }

@@ -18,4 +18,8 @@ public interface IKeyspaceDirectory
     /// This node does not know the name and could not read the catalog. Nothing was applied.
     /// </exception>
     ValueTask<KeyspaceDescriptor?> FindAsync(string name, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>Returns a keyspace's ranges from this node's copy of the catalog; null if that has none.</summary>
+    /// <param name="name">Its name.</param>
+    KeyspaceLayout? FindLayout(string name) => null;
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
+using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 
 namespace GrainDb.Faults.Recording;
@@ -17,6 +18,9 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
     public const string NotConnected = "not connected";
 
     private int _writes;
+
+    /// <summary>Sends the operations in place of plain HTTP, to nodes of its own choice.</summary>
+    public Keyspace<Blob>? Library { get; init; }
 
     public Task<Operation> ReadAsync(ClusterNode node, string key, CancellationToken cancellationToken) =>
         DoAsync(node, key, OperationKind.Read, null, cancellationToken);
@@ -51,9 +55,10 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
             patience.Server.TotalMilliseconds.ToString("0'ms'", CultureInfo.InvariantCulture)
         );
         string? written = null;
+        var text = "";
         if (kind != OperationKind.Read)
         {
-            (written, var text) = WrittenValue.Make(number, _writes++, valueBytes);
+            (written, text) = WrittenValue.Make(number, _writes++, valueBytes);
             request.Content = new StringContent(text);
         }
 
@@ -63,7 +68,9 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
             request.Headers.TryAddWithoutValidation("If-Match", $"\"{condition}\"");
 
         var invoked = history.Now;
-        var result = await SendAsync(request, kind, cancellationToken);
+        var result = Library is null
+            ? await SendAsync(request, kind, cancellationToken)
+            : await CallAsync(Library, key, kind, text, condition, cancellationToken);
         var operation = new Operation
         {
             Client = number,
@@ -81,6 +88,41 @@ internal sealed class KeyClient(HttpClient http, History history, int number, Cl
         };
         history.Add(operation);
         return operation;
+    }
+
+    private static async Task<Result> CallAsync(
+        Keyspace<Blob> keys,
+        string key,
+        OperationKind kind,
+        string value,
+        string? condition,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            if (kind == OperationKind.Read)
+                return await keys.GetAsync(key, cancellationToken) is { } entry
+                    ? new(OperationOutcome.Applied, "200", entry.Version, WrittenValue.NameOf(entry.Value.ToString()))
+                    : new(OperationOutcome.Applied, "404");
+            var version = kind switch
+            {
+                OperationKind.Put => await keys.PutAsync(key, value, null, cancellationToken),
+                OperationKind.Create => await keys.TryAddAsync(key, value, null, cancellationToken),
+                _ => await keys.TryUpdateAsync(key, value, condition!, null, cancellationToken),
+            };
+            // The library does not tell which version a refused write met.
+            return version is null
+                ? new(OperationOutcome.NotApplied, "412")
+                : new(OperationOutcome.Applied, "200", version);
+        }
+        catch (GrainDbException exception)
+        {
+            return new(
+                exception.Outcome == Outcome.NotApplied ? OperationOutcome.NotApplied : OperationOutcome.Unknown,
+                exception.Code
+            );
+        }
     }
 
     private async Task<Result> SendAsync(

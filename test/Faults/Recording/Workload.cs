@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 
 namespace GrainDb.Faults.Recording;
@@ -23,6 +24,9 @@ internal sealed record WorkloadOptions
 
     /// <summary>Length of the values.</summary>
     public int ValueBytes { get; init; } = 120;
+
+    /// <inheritdoc cref="KeyClient.Library"/>
+    public Keyspace<Blob>? Library { get; init; }
 
     public ClientPatience Patience { get; init; } = ClientPatience.Default;
 
@@ -112,7 +116,10 @@ internal sealed class Workload : IAsyncDisposable
     private async Task RunAsync(int number, CancellationToken cancellationToken)
     {
         var random = new Random(number);
-        var client = new KeyClient(_http, _history, number, _options.Patience, _options.ValueBytes);
+        var client = new KeyClient(_http, _history, number, _options.Patience, _options.ValueBytes)
+        {
+            Library = _options.Library,
+        };
         var versions = new Dictionary<string, string>();
         var node = number % _nodes.Count;
         while (!_stop.IsCancellationRequested)

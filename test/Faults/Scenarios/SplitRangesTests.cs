@@ -86,7 +86,7 @@ public sealed class SplitRangesTests
     /// Asks for a split of some range until one is split. Another attempt is due when a node is down, or the range has
     /// just been split.
     /// </summary>
-    private static async Task SplitAsync(FaultRun run, int number, string keyspace = FaultCluster.Keyspace)
+    internal static async Task SplitAsync(FaultRun run, int number, string keyspace = FaultCluster.Keyspace)
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         var since = run.History.Now;

@@ -143,6 +143,7 @@ public sealed class RoleTests(ClosedServer server)
                 "GET /v1/txn/id",
                 "GET /v1/whoami",
                 "POST /v1/batch",
+                "POST /v1/bundle",
                 "POST /v1/conflicts/id/resolve",
                 "POST /v1/leases",
                 "POST /v1/leases/id/renew",

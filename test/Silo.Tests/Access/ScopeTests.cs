@@ -5,6 +5,7 @@ using GrainDb.Api.Keys;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Support;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Access;
@@ -314,6 +315,45 @@ public sealed class ScopeTests(ClosedServer server)
         );
 
         Assert.Equal("m", (string?)Assert.Single(page.Json["items"]!.AsArray())!["key"]);
+    }
+
+    [Fact]
+    public async Task A_bundle_checks_the_role_the_scope_and_the_rate_for_each_request()
+    {
+        string[] heads =
+        [
+            "DELETE /v1/kv/sorted/a/none\n",
+            "GET /v1/kv/sorted/a/none\n",
+            "GET /v1/kv/sorted/b/none\n",
+            "PUT /v1/kv/cache/b/k\n",
+            "GET /v1/kv/system.meta/catalog\n",
+        ];
+
+        Assert.Equal([204, 404, 403, 403, 403], await RunAsync(await server.CreateAsync("writer", Scopes)));
+        Assert.Equal([403, 404, 404, 403, 403], await RunAsync(await server.CreateAsync("reader")));
+        var limited = await RunAsync(await server.CreateAsync("writer", "'requestsPerSecond':1"));
+        Assert.Equal(204, limited[0]);
+        Assert.Contains(429, limited);
+
+        async Task<List<int>> RunAsync(string secret)
+        {
+            using var request = BundleText.Post(heads.Select(head => head + "GrainDb-Timeout:60s\n"));
+            request.Headers.Authorization = new("Bearer", secret);
+            using var response = await server.Client.SendAsync(request, TestContext.Current.CancellationToken);
+            return await BundleText.StatusesAsync(response);
+        }
+    }
+
+    [Fact]
+    public async Task A_layout_shows_no_bound_outside_the_scopes()
+    {
+        Assert.Equal(["", "b/split"], await StartsAsync(server.Admin));
+        Assert.Equal(["a/", "c/"], await StartsAsync(await server.CreateAsync("reader", Scopes)));
+
+        async Task<IEnumerable<string>> StartsAsync(string secret) =>
+            (await server.SendAsync(secret, "GET /v1/keyspaces/sorted/layout")).Json["ranges"]!
+                .AsArray()
+                .Select(range => Encoding.UTF8.GetString(Base64Url.DecodeFromChars((string)range!["start64"]!)));
     }
 
     private async Task<string> BeginAsync(string secret) =>

@@ -1,0 +1,104 @@
+using GrainDb.Shared.Bundles;
+
+namespace GrainDb.Client.Http;
+
+/// <summary>
+/// Lets concurrent calls to one endpoint share requests. A few calls each have their own. Further ones are collected
+/// until the thread pool has run the work that is ready. If several bundles are under way then, they are collected
+/// until one of these ends, but only for a moment, because a bundle may have a call that waits for seconds.
+/// </summary>
+internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
+{
+    /// <summary>So many calls at a time gain nothing from a bundle.</summary>
+    public const int FewCalls = 4;
+
+    /// <summary>Longer requests gain nothing either.</summary>
+    public const int MaxCallBytes = 8 << 10;
+
+    public const int UsualBundles = 2;
+
+    public static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>How long an endpoint gets no bundles after it has refused one, as an earlier release does.</summary>
+    public static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _lock = new();
+    private readonly HttpClient _http;
+    private readonly Uri _uri;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private Bundle? _forming;
+    private int _calls;
+    private int _underWay;
+    private long _pausedUntil = long.MinValue;
+
+    public Bundler(string address, HttpClient http, TimeProvider time)
+    {
+        (_uri, _http, _time) = (new(address + BundlePart.Path), http, time);
+        // A bundle is no part of any caller's trace.
+        using var apart = ExecutionContext.SuppressFlow();
+        _timer = time.CreateTimer(_ => Flush(int.MaxValue), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Counts a call until <see cref="Leave"/>.</summary>
+    /// <returns>Whether it should share a request.</returns>
+    public bool Enter() =>
+        Interlocked.Increment(ref _calls) > FewCalls && _time.GetTimestamp() >= Volatile.Read(ref _pausedUntil);
+
+    public void Leave() => Interlocked.Decrement(ref _calls);
+
+    /// <inheritdoc cref="Bundle.AddAsync"/>
+    public Task<Answer?> SendAsync(BundlePart request, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (_forming?.HasRoomFor(request) == true)
+                return _forming.AddAsync(request, cancellationToken);
+            if (_forming is { } full)
+            {
+                _underWay++;
+                ThreadPool.UnsafeQueueUserWorkItem(bundle => _ = RunAsync(bundle), full, preferLocal: false);
+            }
+            _forming = new();
+            if (_underWay < UsualBundles)
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            else
+                _timer.Change(LongestWait, Timeout.InfiniteTimeSpan);
+            return _forming.AddAsync(request, cancellationToken);
+        }
+    }
+
+    public void Execute() => Flush(UsualBundles);
+
+    public void Dispose() => _timer.Dispose();
+
+    private void Flush(int mostUnderWay)
+    {
+        Bundle bundle;
+        lock (_lock)
+        {
+            if (_forming is null || _underWay >= mostUnderWay)
+                return;
+            (bundle, _forming) = (_forming, null);
+            _underWay++;
+        }
+        _ = RunAsync(bundle);
+    }
+
+    private async Task RunAsync(Bundle bundle)
+    {
+        await bundle.RunAsync(_http, _uri, Pause);
+        lock (_lock)
+        {
+            _underWay--;
+            if (_forming is not null)
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+    }
+
+    private void Pause() =>
+        Volatile.Write(
+            ref _pausedUntil,
+            _time.GetTimestamp() + (long)(PauseAfterRefusal.TotalSeconds * _time.TimestampFrequency)
+        );
+}

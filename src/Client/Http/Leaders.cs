@@ -1,0 +1,127 @@
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.IO.Hashing;
+using System.Text.Json;
+using GrainDb.Client.Wire;
+
+namespace GrainDb.Client.Http;
+
+/// <summary>
+/// Knows which endpoint leads a key. The bounds of ranges and the names of nodes come from the endpoints, in the
+/// background; answers correct the leaders. All of it is only a guess, because any node passes a request on.
+/// </summary>
+internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> ask, TimeProvider time)
+{
+    /// <summary>A keyspace's layout is read after so many calls that it could not place.</summary>
+    public const int MissesBeforeRead = 32;
+
+    public static readonly TimeSpan ShortestInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>With more keyspaces the client learns all anew, because most may be gone.</summary>
+    private const int MaxKeyspaces = 4096;
+
+    /// <summary>Answers to transactions name no leader, so a layout that is in use is also read regularly.</summary>
+    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<string, Layout> _layouts = new(StringComparer.Ordinal);
+
+    /// <summary>The last read of a layout, for tests.</summary>
+    public Task Reading { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Returns the range of a key; null if it is not known yet.</summary>
+    public KnownRange? Find(QualifiedKey key)
+    {
+        if (!_layouts.TryGetValue(key.Keyspace, out var layout))
+        {
+            if (_layouts.Count >= MaxKeyspaces)
+                _layouts.Clear();
+            layout = _layouts.GetOrAdd(key.Keyspace, new Layout());
+        }
+        var range = layout.Find(key.Key.Bytes.Span);
+        // A read also shows whether an endpoint that failed is back.
+        if (
+            (range is not { IsDoubtful: false } || time.GetElapsedTime(layout.ReadAt) > LongestInterval)
+            && layout.CountMiss(time)
+        )
+            BeginRead(key.Keyspace, layout);
+        return range;
+    }
+
+    private void BeginRead(string keyspace, Layout layout)
+    {
+        using (ExecutionContext.SuppressFlow()) // it is no part of the caller's trace
+            Reading = Task.Run(() => Task.WhenAll(endpoints.All.Select(each => ReadAsync(each, keyspace, layout))));
+    }
+
+    private async Task ReadAsync(Endpoints.Endpoint endpoint, string keyspace, Layout layout)
+    {
+        try
+        {
+            if (
+                await ask($"{endpoint.Address}/v1/keyspaces/{Uri.EscapeDataString(keyspace)}/layout")
+                    is not { Failure: null } answer
+                || answer.Read(WireJson.Default.LayoutDocument) is not { Ranges: { } ranges } read
+            )
+                return;
+            endpoints.Identify(endpoint, read.Node, read.Region);
+            lock (_layouts)
+            {
+                var known = layout.Ranges.ToLookup(range => range.Id, range => range.Leader);
+                layout.IsHashed = read.Hashed;
+                layout.Ranges =
+                [
+                    .. ranges.Select(range => new KnownRange(
+                        range.Id,
+                        Base64Url.DecodeFromChars(range.Start64),
+                        range.Leads ? endpoint : known[range.Id].FirstOrDefault(),
+                        endpoints
+                    )),
+                ];
+            }
+        }
+        catch (Exception exception) when (exception is JsonException or FormatException)
+        {
+            // Something other than a node has answered.
+        }
+    }
+
+    private sealed class Layout
+    {
+        private readonly Lock _lock = new();
+        private long _misses;
+        private bool _wasRead;
+
+        public long ReadAt { get; private set; }
+
+        public bool IsHashed { get; set; }
+
+        public KnownRange[] Ranges { get; set; } = [];
+
+        /// <returns>Whether to read the layout now.</returns>
+        public bool CountMiss(TimeProvider time)
+        {
+            lock (_lock)
+            {
+                if (++_misses < MissesBeforeRead || (_wasRead && time.GetElapsedTime(ReadAt) < ShortestInterval))
+                    return false;
+                (_misses, _wasRead, ReadAt) = (0, true, time.GetTimestamp());
+                return true;
+            }
+        }
+
+        public KnownRange? Find(scoped ReadOnlySpan<byte> key)
+        {
+            Span<byte> hash = stackalloc byte[sizeof(ulong)];
+            var position = IsHashed ? hash[..XxHash3.Hash(key, hash)] : key;
+            var ranges = Ranges;
+            var (low, high) = (-1, ranges.Length - 1);
+            while (low < high)
+            {
+                var middle = (low + high + 1) / 2;
+                (low, high) =
+                    position.SequenceCompareTo(ranges[middle].Start) >= 0 ? (middle, high) : (low, middle - 1);
+            }
+            return low < 0 ? null : ranges[low];
+        }
+    }
+}
