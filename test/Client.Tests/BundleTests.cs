@@ -1,7 +1,6 @@
 using System.Net;
 using GrainDb.Client.Http;
 using GrainDb.Shared.Bundles;
-using Xunit;
 
 namespace GrainDb.Client.Tests;
 

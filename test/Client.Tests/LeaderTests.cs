@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Client.Http;
 using Microsoft.Extensions.Time.Testing;
-using Xunit;
 
 namespace GrainDb.Client.Tests;
 

@@ -1,7 +1,5 @@
 using GrainDb.Api.Tests.Serving;
 using GrainDb.Shared.Bundles;
-using GrainDb.Support;
-using Xunit;
 
 namespace GrainDb.Api.Tests.Keys;
 

@@ -1,8 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Runs.Files;
-using GrainDb.Engine.Runs.Format;
-using GrainDb.Engine.Wal.Segments;
+using GrainDb.Engine.Wal;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Replication;
