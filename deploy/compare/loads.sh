@@ -97,7 +97,7 @@ load() { # side case seconds
         */*:*) load_dotnet "$1" "${2%:*}" "${2#*:}" "$3" ;;
         postgres/*)
             PGOPTIONS='-c enable_seqscan=off -c enable_bitmapscan=off' pgbench -n -h 127.0.0.1 -p "$postgres_port" \
-                -U postgres -M prepared -c 64 -T "$3" -D keys="$keys" -f "$repository/deploy/compare/$2.sql" |
+                -U postgres -M prepared -c 64 -T "$3" -D keys="$keys" -f "$repository/deploy/compare/$2.sql" postgres |
                 awk '/^number of failed/ { failed = $5 } /^tps/ { print "rate=" $3, "p50=- p99=- errors=" failed }'
             ;;
         redis/*)
