@@ -77,7 +77,11 @@ internal sealed class DueSplits(
                 && leader.Heat is { Share: < MostOfOneKey } heat
             )
                 await SplitAsync(leader, heat.Middle.ToArray(), "busy", stopping);
-            if (!leader.IsStopped && leader.Replica.GetFigures().BytesForSplit > node.MaxRangeBytes)
+            // Until a split is finished, the size and the middle are still those of both parts.
+            if (
+                leader is { IsStopped: false, Replica.UnfinishedSplit: null }
+                && leader.Replica.GetFigures().BytesForSplit > node.MaxRangeBytes
+            )
                 await SplitAsync(leader, key: null, "large", stopping);
         }
 
