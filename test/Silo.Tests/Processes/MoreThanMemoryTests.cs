@@ -45,8 +45,9 @@ public sealed class MoreThanMemoryTests : MemoryTestBase
 
         Directory.Delete(Path.Combine(DataDirectory, "node3"), recursive: true);
         await StartAsync(Cluster, SmallHeap);
+        // The node's own figure leaves out the partitions that it has filled and closed again.
         await AwaitAsync(async () =>
-            (await FiguresAsync("runBytes"))[2] > (Heaps - 0.5) * HeapBytes && await AreAllReplicasSoundAsync()
+            RunBytesOf("node3") > (Heaps - 0.5) * HeapBytes && await AreAllReplicasSoundAsync()
         );
         await ReadAllAsync(written);
         if (keyspace == "default" && !isOneKey)
@@ -110,6 +111,11 @@ public sealed class MoreThanMemoryTests : MemoryTestBase
 
     private async Task<List<long>> FiguresAsync(string name) =>
         (await ListAsync("nodes")).ConvertAll(node => (long?)node["storage"]?[name] ?? 0);
+
+    private long RunBytesOf(string node) =>
+        Directory
+            .EnumerateFiles(Path.Combine(DataDirectory, node), "*.run", SearchOption.AllDirectories)
+            .Sum(path => new FileInfo(path) is { Exists: true } file ? file.Length : 0);
 
     private async Task<bool> AreAllReplicasSoundAsync() =>
         (await ListAsync("ranges")).TrueForAll(range =>
