@@ -7,8 +7,8 @@ namespace GrainDb.LoadTool.Workloads;
 /// </summary>
 internal static class KeyFormat
 {
-    /// <summary>Most keys, bounded by the memory for known versions rather than by the digits.</summary>
-    public const int MaxKeys = 10_000_000;
+    /// <summary>As many as eight digits can name.</summary>
+    public const int MaxKeys = 100_000_000;
 
     /// <summary>Bytes of a key.</summary>
     public const int Length = 1 + Digits;

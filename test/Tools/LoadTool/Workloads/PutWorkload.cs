@@ -7,6 +7,7 @@ internal sealed class PutWorkload : IWorkload
 {
     private readonly IKeyDistribution _keys;
     private readonly RequestTemplate _request;
+    private readonly Random _random;
     private long _counter;
 
     /// <summary>Writes to keys chosen by <paramref name="keys"/>.</summary>
@@ -14,7 +15,7 @@ internal sealed class PutWorkload : IWorkload
     {
         _keys = keys;
         _request = RequestTemplate.Put(options.Keyspace, options.ValueBytes, options.ConsistencyHeader);
-        ValueFormat.Fill(_request.Value, random);
+        _random = random;
         _counter = random.NextInt64();
     }
 
@@ -23,6 +24,7 @@ internal sealed class PutWorkload : IWorkload
     {
         var key = _keys.Next();
         _request.SetKey(key);
+        ValueFormat.Fill(_request.Value, _random);
         ValueFormat.Write(_request.Value, key, ++_counter);
         return (_request.Bytes, OperationKind.Put);
     }

@@ -12,13 +12,21 @@ internal static class ValueFormat
     /// <summary>Smallest value that holds the key.</summary>
     public const int MinBytes = KeyFormat.Length;
 
-    /// <summary>
-    /// Fills a value once with bytes that do not compress to nothing; then only <see cref="Write"/> is needed.
-    /// </summary>
+    /// <summary>Fills a value with printable characters that do not compress.</summary>
     public static void Fill(Span<byte> value, Random random)
     {
-        foreach (ref var b in value)
-            b = (byte)random.Next('!', '~');
+        // Eight characters from each step of a generator (Marsaglia's xorshift), because every put needs new ones.
+        var state = (ulong)random.NextInt64() | 1;
+        for (var i = 0; i < value.Length; i++)
+        {
+            if (i % 8 == 0)
+            {
+                state ^= state << 13;
+                state ^= state >> 7;
+                state ^= state << 17;
+            }
+            value[i] = (byte)('!' + (((byte)(state >> (i % 8 * 8)) * ('~' - '!')) >> 8));
+        }
     }
 
     /// <summary>Makes it the value of a key.</summary>
