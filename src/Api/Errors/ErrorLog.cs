@@ -5,8 +5,14 @@ namespace GrainDb.Api.Errors;
 /// <summary>Log events 4000 to 4019. They never contain keys or values.</summary>
 internal static partial class ErrorLog
 {
-    [LoggerMessage(4000, LogLevel.Error, "{Method} at {Route} failed unexpectedly")]
-    public static partial void Unhandled(ILogger logger, Exception exception, string method, string route);
+    [LoggerMessage(4000, LogLevel.Error, "{Method} at {Route} failed unexpectedly (traceId {TraceId})")]
+    public static partial void Unhandled(
+        ILogger logger,
+        Exception exception,
+        string method,
+        string route,
+        string traceId
+    );
 
     [LoggerMessage(4001, LogLevel.Debug, "The client of {Method} disconnected before the answer")]
     public static partial void RequestAborted(ILogger logger, string method);

@@ -126,6 +126,8 @@ internal static class ProblemMapper
         return Math.Max(1, (long)Math.Ceiling((failure.RetryAfter ?? DefaultRetryAfter).TotalSeconds));
     }
 
+    /// <summary>The id of the request's trace. A request without one gets an id at the first call.</summary>
     public static string TraceIdOf(HttpContext context) =>
-        Activity.Current?.TraceId.ToHexString() ?? context.TraceIdentifier;
+        Activity.Current?.TraceId.ToHexString()
+        ?? (string)(context.Items[typeof(ActivityTraceId)] ??= ActivityTraceId.CreateRandom().ToHexString());
 }

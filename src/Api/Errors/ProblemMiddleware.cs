@@ -132,7 +132,8 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILogger<ProblemMid
                 logger,
                 exception,
                 context.Request.Method,
-                context.GetEndpoint()?.DisplayName ?? "no route"
+                context.GetEndpoint()?.DisplayName ?? "no route",
+                ProblemMapper.TraceIdOf(context)
             );
 
         if (context.Response.HasStarted)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Api;
 using GrainDb.Api.Errors;
@@ -5,6 +6,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Health;
+using GrainDb.Silo.Telemetry;
 using ErrorCode = GrainDb.Interfaces.Errors.ErrorCode;
 
 namespace GrainDb.Silo.Hosting;
@@ -36,11 +38,13 @@ internal sealed class HttpFront : IAsyncDisposable
             new WebApplicationOptions { ApplicationName = "graindb", EnvironmentName = Environments.Production }
         );
         builder.Logging.AddProcessLogging(options, configuration, start);
+        RequestActivities.Filter(builder.Logging, configuration);
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = NodeHost.DrainTime);
         builder.AddHttpServer(options, Connections);
         _application = builder.Build();
         GrainDbApi.ExplainRejections(_application.Services);
+        RequestActivities.Subscribe(_application.Services.GetRequiredService<DiagnosticListener>());
         _application.Run(HandleAsync);
     }
 

@@ -99,10 +99,11 @@ internal static class NodeHost
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = DrainTime);
         builder.UseOrleans(silo =>
             silo.AddGrainDbClustering(plan)
-                .AddActivityPropagation()
                 .AddDashboard(dashboard => dashboard.HideTrace = true)
                 .AddGrainDbNode(plan.Node, StorageFor(options))
         );
+        if (CollectorSettings.Read(configuration, options.OtlpEndpoint).HasCollector("TRACES"))
+            builder.UseOrleans(silo => silo.AddActivityPropagation());
         if (plan.Regions is { } regions)
             builder.Services.AddRegionLinks(regions);
         builder.Services.ShareServices();

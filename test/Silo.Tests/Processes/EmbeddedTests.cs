@@ -54,9 +54,12 @@ public sealed class EmbeddedTests : IDisposable
         {
             Headers = { Host = "rebound.example" },
         };
+        const string Trace = "0123456789abcdef0123456789abcdef";
+        strange.Headers.Add("traceparent", $"00-{Trace}-0123456789abcdef-00");
         using var refused = await client.SendAsync(strange, cancellation);
         Assert.Equal(HttpStatusCode.BadRequest, refused.StatusCode);
         var why = await refused.Content.ReadAsStringAsync(cancellation);
+        Assert.Contains(Trace, why, StringComparison.Ordinal);
         Assert.Contains("'rebound.example'", why, StringComparison.Ordinal);
         Assert.Contains("AllowedHosts (--allowed-hosts rebound.example)", why, StringComparison.Ordinal);
         using var named = new HttpRequestMessage(HttpMethod.Get, new Uri(url))

@@ -1,0 +1,42 @@
+using System.Text.Json;
+using GrainDb.Api.Errors;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Api.Tests.Errors;
+
+public sealed class ProblemMiddlewareTests
+{
+    [Fact]
+    public async Task The_log_has_the_trace_id_of_an_unexpected_error()
+    {
+        using var body = new MemoryStream();
+        var log = new LastEntry();
+
+        await new ProblemMiddleware(_ => throw new InvalidOperationException(), log).InvokeAsync(
+            new DefaultHttpContext { Response = { Body = body } }
+        );
+
+        var id = JsonElement.Parse(body.ToArray()).GetProperty("traceId").GetString()!;
+        Assert.Matches("^[0-9a-f]{32}$", id);
+        Assert.Contains(id, log.Text, StringComparison.Ordinal);
+    }
+
+    private sealed class LastEntry : ILogger<ProblemMiddleware>
+    {
+        public string? Text { get; private set; }
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Text = formatter(state, exception);
+    }
+}
