@@ -142,7 +142,10 @@ public static class GrainDbNode
         services.AddSingleton(provider =>
         {
             var meta = new Lazy<MetaCache>(provider.GetRequiredService<MetaCache>);
-            return new RecordFormats(() => meta.Value.Current is { LogsStampTerms: true });
+            return new RecordFormats(
+                () => meta.Value.Current is { LogsStampTerms: true },
+                () => meta.Value.Current is { SharesAppends: true }
+            );
         });
         services.AddPart<ReplicaHost>();
         services.AddSingleton<NodeReplicas>();

@@ -86,6 +86,7 @@ internal sealed class MetaSnapshot
             KnowsExpiries =
             ReportsExisted =
             SignsTransactions =
+            SharesAppends =
                 !catalog.IsFresh && AllNodesKnow(NodeRow.FormatOf030);
     }
 
@@ -335,6 +336,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>Whether leaders log the terms of idempotency keys.</summary>
     public bool LogsStampTerms { get; }
+
+    /// <summary>Whether all nodes take the appends of several ranges in one call.</summary>
+    public bool SharesAppends { get; }
 
     /// <summary>Whether all nodes sign the ids of transactions that API keys begin.</summary>
     public bool SignsTransactions { get; }

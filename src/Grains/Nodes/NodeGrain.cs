@@ -149,6 +149,8 @@ internal sealed class NodeGrain(
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
         Task.FromResult(calls.Heartbeat(heartbeats));
 
+    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => calls.AppendAsync(appends);
+
     public Task<HintAnswer> StoreHintAsync(Hint hint) => hints.StoreAsync(hint);
 
     public Task<CloseHintsAnswer> CloseHintsAsync(CloseHintsRequest request) => hints.CloseAsync(request);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
@@ -22,11 +23,28 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
     private static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
     private static readonly AppendAnswer Busy = Unable with { Detail = "the replica is busy" };
 
+    /// <summary>
+    /// For each replica, the last append from a shared call that has not ended. Later appends await it. So they keep
+    /// their order, and block no further thread while a disk stalls.
+    /// </summary>
+    private readonly ConcurrentDictionary<RangeId, Task> _shared = new();
+
     /// <summary>Hands an append to its replica, which is opened for it.</summary>
-    public async ValueTask<AppendAnswer> AppendAsync(RangeId range, AppendRequest request)
+    public ValueTask<AppendAnswer> AppendAsync(RangeId range, AppendRequest request) =>
+        AppendAfterAsync(_shared.GetValueOrDefault(range), range, request);
+
+    /// <summary>
+    /// Hands each append to its replica on a thread of the pool, so that the disk takes them together.
+    /// </summary>
+    /// <returns>Null for each replica that is slow, or has failed.</returns>
+    public async Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends)
     {
-        var (acceptor, isLost) = await host.FindAsync(range, request.Replica, byLeader: true);
-        return Append(acceptor, isLost, range, there => there.Append(request))!;
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(appends.Length, SharedAppends.MaxPerCall, nameof(appends));
+        var running = Array.ConvertAll(appends, BeginAsync);
+        Task all = Task.WhenAll(running);
+        all.Ignore();
+        await all.WaitAsync(SharedAppends.Patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Array.ConvertAll(running, each => each.IsCompletedSuccessfully ? each.Result : null);
     }
 
     /// <summary>
@@ -72,6 +90,30 @@ internal sealed class AcceptorCalls(ReplicaHost host, TimeProvider time)
         {
             return otherwise(); // it was just closed, or cannot write now; the next call opens it again
         }
+    }
+
+    private Task<AppendAnswer> BeginAsync(RangeHeartbeat append)
+    {
+        var before = _shared.GetValueOrDefault(append.Range);
+        var running = Task.Run(() => AppendAfterAsync(before, append.Range, append.Append).AsTask());
+        _shared[append.Range] = running;
+        _ = running.ContinueWith(
+            ended => _shared.TryRemove(new(append.Range, ended)),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
+        return running;
+    }
+
+    private async ValueTask<AppendAnswer> AppendAfterAsync(Task? before, RangeId range, AppendRequest request)
+    {
+        if (before is not null)
+            await before.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+            );
+        var (acceptor, isLost) = await host.FindAsync(range, request.Replica, byLeader: true);
+        return Append(acceptor, isLost, range, there => there.Append(request))!;
     }
 
     /// <returns>Null when the replica stays busy for longer than <paramref name="timeout"/>.</returns>

@@ -15,9 +15,7 @@ internal sealed class Heartbeats(Func<INodeGrain?> find)
     /// <summary>Calls under way at a time.</summary>
     public const int MaxCalls = 4;
 
-    private readonly Lock _gate = new();
-    private readonly Queue<Waiting> _waiting = new();
-    private int _calls;
+    private readonly AppendQueue<Waiting> _queue = new(MaxCalls, RangeHeartbeat.MaxPerCall);
 
     private readonly record struct Waiting(RangeHeartbeat Heartbeat, TaskCompletionSource<AppendAnswer?> Answer);
 
@@ -26,42 +24,18 @@ internal sealed class Heartbeats(Func<INodeGrain?> find)
     {
         // What one range commits because of it must not delay the next answer.
         var answer = new TaskCompletionSource<AppendAnswer?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_gate)
-        {
-            _waiting.Enqueue(new Waiting(new RangeHeartbeat(range, heartbeat), answer));
-            if (_calls == MaxCalls)
-                return answer.Task;
-            _calls++;
-        }
-
-        _ = Task.Run(SendAllAsync);
+        if (_queue.Add(new(new(range, heartbeat), answer)))
+            _ = Task.Run(SendAllAsync);
         return answer.Task;
     }
 
     private async Task SendAllAsync()
     {
-        while (Take() is { } batch)
+        while (_queue.Take() is { } batch)
         {
             var answers = await CallAsync(Array.ConvertAll(batch, waiting => waiting.Heartbeat));
             for (var i = 0; i < batch.Length; i++)
                 batch[i].Answer.SetResult(answers?[i]);
-        }
-    }
-
-    private Waiting[]? Take()
-    {
-        lock (_gate)
-        {
-            if (_waiting.Count == 0)
-            {
-                _calls--;
-                return null;
-            }
-
-            var batch = new Waiting[Math.Min(_waiting.Count, RangeHeartbeat.MaxPerCall)];
-            for (var i = 0; i < batch.Length; i++)
-                batch[i] = _waiting.Dequeue();
-            return batch;
         }
     }
 

@@ -5,4 +5,5 @@ namespace GrainDb.Grains.Replicas;
 /// functions are called only when a request arrives.
 /// </summary>
 /// <param name="LogsStampTerms">See <see cref="Engine.Ranges.RangeLeaderOptions.LogsStampTerms"/>.</param>
-internal sealed record RecordFormats(Func<bool> LogsStampTerms);
+/// <param name="SharesAppends">Whether all nodes take the appends of several ranges in one call.</param>
+internal sealed record RecordFormats(Func<bool> LogsStampTerms, Func<bool> SharesAppends);

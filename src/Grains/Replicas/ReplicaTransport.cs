@@ -10,9 +10,11 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>
 /// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.
 /// </summary>
-internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
+internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, RecordFormats formats, TimeProvider time)
 {
     private readonly ConcurrentDictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
+
+    private readonly ConcurrentDictionary<string, SharedAppends> _appends = new(StringComparer.Ordinal);
 
     private IGrainFactory Grains => grains;
 
@@ -29,6 +31,15 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
         return new Heartbeats(() => live.Find(node) is null ? null : grain);
     }
 
+    /// <summary>Null if the node is down, or may be of an earlier version.</summary>
+    private SharedAppends? AppendsTo(string node) =>
+        formats.SharesAppends() && live.Find(node) is not null
+            ? _appends.GetOrAdd(node, static (name, self) => self.NewAppends(name), this)
+            : null;
+
+    private SharedAppends NewAppends(string node) =>
+        new(grains.GetGrain<INodeGrain>(node).AppendAsync, Math.Max(1, Environment.ProcessorCount / 2), time);
+
     private sealed class OfRange(ReplicaTransport transport, RangeId range) : IReplicaTransport
     {
         /// <summary>By node; making a reference to a grain costs as much as a short call.</summary>
@@ -37,10 +48,15 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
         public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
             CallAsync(to, request, static (grain, message) => grain.PromiseAsync(message));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
-            request.Records.IsEmpty
-                ? transport.HeartbeatsTo(to.Node).SendAsync(range, request)
-                : CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request)
+        {
+            if (request.Records.IsEmpty)
+                return transport.HeartbeatsTo(to.Node).SendAsync(range, request);
+            return transport.AppendsTo(to.Node)?.SendAsync(new(range, request), AloneAsync) ?? AloneAsync();
+
+            Task<AppendAnswer?> AloneAsync() =>
+                CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
+        }
 
         public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
             CallAsync(to, request, static (grain, message) => grain.FetchAsync(message));

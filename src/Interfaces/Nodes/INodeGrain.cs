@@ -110,6 +110,11 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("heartbeat"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats);
 
+    /// <summary>Appends with records, of several leaders. Nodes before 0.3.0 lack it.</summary>
+    /// <returns>One answer for each, in the same order; null for a replica that has not answered yet.</returns>
+    [Alias("append"), ResponseTimeout("00:00:01")]
+    Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => throw new NotSupportedException();
+
     /// <summary>
     /// Stores a hint for a replica of another node. If it cannot, it durably notes that the replica needs a repair.
     /// </summary>

@@ -74,11 +74,11 @@ internal sealed class FakeRanges
             options,
             storage,
             local,
-            new ReplicaTransport(grains, Live),
+            new ReplicaTransport(grains, Live, new RecordFormats(() => true, () => false), Time),
             new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
-            new RecordFormats(() => true),
+            new RecordFormats(() => true, () => false),
             Time,
             NullLogger<ReplicaHost>.Instance
         );

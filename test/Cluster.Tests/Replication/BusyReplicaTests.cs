@@ -31,7 +31,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_heartbeat_of_one_that_is_busy_holds_up_none_of_the_others()
+    public async Task Neither_a_heartbeat_nor_an_append_of_one_that_is_busy_holds_up_the_others()
     {
         var (busy, idle) = (
             await WatchedRange.CreateAsync(_cluster, "busy"),
@@ -40,6 +40,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", "v"); // its sync keeps the replica's turn
         var calls = _cluster.Service<AcceptorCalls>(0);
+        Task<AppendAnswer> repeated;
         try
         {
             await _cluster.UntilAsync(async () =>
@@ -49,6 +50,17 @@ public sealed class BusyReplicaTests : IAsyncLifetime
                 // Any replica may be busy for a moment.
                 return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted;
             });
+            await _cluster.UntilAsync(async () =>
+                await calls.AppendAsync([HeartbeatOf(busy), HeartbeatOf(idle)]).WaitAsync(Hanging.Limit)
+                    is [null, { Outcome: AppendOutcome.Accepted }]
+            );
+
+            // It waits without blocking its thread.
+            repeated = (
+                await Task.Run(() => calls.AppendAsync(busy.Id, HeartbeatOf(busy).Append))
+                    .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+            ).AsTask();
+            Assert.False(repeated.IsCompleted);
         }
         finally
         {
@@ -56,6 +68,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         }
 
         await writing;
+        Assert.Equal(AppendOutcome.Accepted, (await repeated).Outcome);
         await _cluster.UntilAsync(() =>
             Task.FromResult(calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome == AppendOutcome.Accepted)
         );
