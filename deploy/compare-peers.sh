@@ -5,13 +5,15 @@
 #
 # With plain load generators, 64 connections, at the leader:     get scan put transfer
 # With .NET clients that know all endpoints, and so many tasks:  get:64 get:512 put:64 put:512
-# Only on GrainDb, over all nodes: spread (puts), partitions (puts over 32 of them), partitions:512, orders.
+# Only on GrainDb, over all nodes: spread (puts), orders.
 # Only on GrainDb, at the leader: lone (puts of one client), tail (puts at half of the slowest side's rate).
 #
-# Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds. Values have 256 bytes. KEYS (20000),
-# BASE_PORT (28000), CONFIGURATION (Release). SIDES (graindb postgres multiplexed redis etcd): `multiplexed` is Npgsql
-# with Multiplexing=true. BINARY: the program, by default the build that `dotnet pack` packs. BEFORE: another one, as
-# the side `before`. Needs Debian's wrk, postgresql, redis-server, etcd-server, golang-go and golang-etcd-server-dev.
+# Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds. Transfers and orders get twice the
+# time, and three times the warm-up. Values have 256 bytes. KEYS (20000), BASE_PORT (28000), CONFIGURATION (Release).
+# SIDES (graindb partitions postgres multiplexed redis etcd): `partitions` is graindb with 32 of them, and `multiplexed`
+# is Npgsql with Multiplexing=true. BINARY: the program, by default the build that `dotnet pack` packs. BEFORE: another
+# one, as the side `before`.
+# Needs Debian's wrk, postgresql, redis-server, etcd-server, golang-go and golang-etcd-server-dev.
 # Exit codes: 0 done, 2 wrong use, any other: something failed.
 set -euo pipefail
 shopt -s inherit_errexit
@@ -20,9 +22,9 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28000}
 export KEYS=${KEYS:-20000}
-known="get scan get:64 get:512 put put:64 put:512 lone tail spread partitions partitions:512 transfer orders"
+known="get scan get:64 get:512 put put:64 put:512 lone tail spread transfer orders"
 read -ra cases <<<"${*:-$known}"
-read -ra sides <<<"${SIDES:-graindb postgres multiplexed redis etcd}${BEFORE:+ before}"
+read -ra sides <<<"${SIDES:-graindb partitions postgres multiplexed redis etcd}${BEFORE:+ before}"
 for each in "${cases[@]}"; do
     [[ " $known " != *" $each "* ]] || continue
     sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
@@ -40,14 +42,18 @@ row case side "a second" "first/this" "server us" "p50 ms" "p99 ms"
 for each in "${cases[@]}"; do
     mapfile -t able < <(for side in "${sides[@]}"; do ! can_run "$side" "$each" || echo "$side"; done)
     [ "${#able[@]}" -gt 0 ] || continue
+    warm=${WARM:-15} each_round=$SECS
+    [[ ! $each =~ transfer|orders ]] || warm=$((3 * warm)) each_round=$((2 * SECS))
     for side in "${able[@]}"; do
-        seconds=${WARM:-15}
-        is_graindb "$side" || [[ $each = *:* ]] || seconds=1 # only .NET compiles while it runs
+        seconds=$warm
+        is_graindb "$side" || [[ $each =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
         CHECK=1 measure "$side" "${each/tail/put}" "$seconds"
     done >"$scratch/warm"
     half_load=$(sort -n "$scratch/warm" | awk 'NR == 1 { printf "%d", $1 / 2 }')
     for round in $(seq "$ROUNDS"); do
-        for side in $(rotated "$round" "${able[@]}"); do measure "$side" "$each" "$SECS" >>"$scratch/$each $side"; done
+        for side in $(rotated "$round" "${able[@]}"); do
+            measure "$side" "$each" "$each_round" >>"$scratch/$each $side"
+        done
     done
     for side in "${able[@]}"; do
         file="$scratch/$each $side"

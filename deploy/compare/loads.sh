@@ -12,8 +12,12 @@ coproc dotnet { exec "$repository/test/Tools/Benchmarks/$built/GrainDb.Benchmark
 is_graindb() { [ -n "${program[$1]:-}" ]; }
 
 can_run() { # side case
-    is_graindb "$1" || [[ $1 != etcd && $2 =~ ^(get|put): ]] ||
-        [[ $1 != multiplexed && $2 =~ ^(get|scan|put|transfer)$ ]]
+    case $1 in
+        partitions) [[ $2 =~ ^(spread|put:512)$ ]] ;;
+        multiplexed) [[ $2 = *:* ]] ;;
+        etcd) [[ $2 =~ ^(get|scan|put|transfer)$ ]] ;;
+        postgres | redis) [[ $2 =~ ^(get|scan|put|transfer) ]] ;;
+    esac
 }
 
 prepare() { # side
@@ -24,9 +28,12 @@ prepare() { # side
     case $1 in
         graindb | before)
             start_graindb "$1" "${program[$1]}" "${port[$1]}"
-            create "$1" partitions '{"partitioning":"hash","partitions":32}'
             load_loadtool "$(urls "${port[$1]}")" transfer 1 # creates the keyspace of the accounts
             load_dotnet "$1" fill 64 0
+            ;;
+        partitions)
+            curl -fsS -X PUT --json '{"partitioning":"hash","partitions":32}' \
+                "http://127.0.0.1:${port[graindb]}/v1/keyspaces/partitions"
             ;;
         postgres | multiplexed)
             [ -z "${postgres_port:-}" ] || return 0
@@ -48,8 +55,6 @@ prepare() { # side
         *) echo "compare-peers: there is no side $1" >&2 && exit 2 ;;
     esac >/dev/null
 }
-
-create() { curl -fsS -X PUT --json "$3" "http://127.0.0.1:${port[$1]}/v1/keyspaces/$2"; } # side keyspace settings
 
 leader() { # side keyspace: of its first range
     local node
@@ -94,6 +99,8 @@ load() { # side case seconds
     local keys=$KEYS
     [ "$2" != transfer ] || keys=$accounts
     case $1/$2 in
+        partitions/spread) load_loadtool "$(urls "${port[graindb]}")" put "$3" --keyspace partitions ;;
+        partitions/*) load_dotnet graindb partitions "${2#*:}" "$3" ;;
         */*:*) load_dotnet "$1" "${2%:*}" "${2#*:}" "$3" ;;
         postgres/*)
             PGOPTIONS='-c enable_seqscan=off -c enable_bitmapscan=off' pgbench -n -h 127.0.0.1 -p "$postgres_port" \
@@ -108,7 +115,6 @@ load() { # side case seconds
         */transfer) load_loadtool "$(leader "$1" transfer)" transfer "$3" ;;
         */tail) load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load" ;;
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
-        */partitions) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
         */orders)
             "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
                 /per second/ { rate = $(NF - 2) }
@@ -121,6 +127,7 @@ load() { # side case seconds
 
 measure() { # side case seconds: prints operations a second, microseconds of the servers for each, p50 and p99
     local servers=${1/multiplexed/postgres} before
+    servers=${servers/partitions/graindb}
     before=$(microseconds "$servers")
     load "$@" >"$scratch/report"
     grep -qw 'errors=0' "$scratch/report" || { echo "compare-peers: $1 $2: $(cat "$scratch/report")" >&2; exit 1; }
