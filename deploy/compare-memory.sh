@@ -62,6 +62,6 @@ puts disk $((${MINUTES:-10} * 60))
 curl -fsS "http://127.0.0.1:${port[disk]}/metrics" | grep '^graindb_runs_'
 du -s -B MB "$scratch/disk/n0"
 # shellcheck disable=SC2086 # a list of ids. Merges that are left must not slow the others down
-kill -KILL ${group[disk]}
+{ kill -KILL ${group[disk]} && wait ${group[disk]}; } 2>/dev/null || true
 puts memory 20
 puts postgres 20
