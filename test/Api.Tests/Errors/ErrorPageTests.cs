@@ -27,6 +27,7 @@ public sealed partial class ErrorPageTests
         "protocol_error",
         "reserve_inventory",
         "sched_yield",
+        "shared_buffers",
         "untrusted_certificate",
         "wrong_content",
     ];
