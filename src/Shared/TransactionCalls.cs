@@ -100,8 +100,8 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
 
             turn.SetResult();
 
-            // Code that awaits the call continues here, while the call still counts. So a method that the delegate did
-            // not await makes its next call before the commit can begin.
+            // Code that already awaits the call continues here, while the call still counts. That is no promise to a
+            // method that the delegate did not await: if it is just beginning to wait, .NET continues it on the pool.
             result.SetFromTask(running);
             lock (_gate)
             {

@@ -35,6 +35,32 @@ public sealed class TransactionCallsTests
     }
 
     [Fact]
+    public async Task A_method_that_awaits_a_call_makes_its_next_one_before_the_commit()
+    {
+        var (second, method) = (new TaskCompletionSource<int>(), Task.CompletedTask);
+        Task run = Task.CompletedTask;
+        await Task.Run(
+            () =>
+            {
+                run = RunAsync(() => method = TwoCallsAsync());
+                _slow.SetResult(0);
+            },
+            Ending
+        );
+        Assert.False(run.IsCompleted);
+
+        second.SetResult(0);
+
+        await Task.WhenAll(run, method);
+
+        async Task TwoCallsAsync()
+        {
+            await _calls.WriteAsync("default", "a", SlowAsync);
+            await _calls.WriteAsync("default", "a", () => second.Task);
+        }
+    }
+
+    [Fact]
     public async Task Only_so_many_calls_run_at_once()
     {
         var run = RunAsync(() =>

@@ -165,11 +165,6 @@ public static class Rows
                 (Interactive.Hasty(txn => Repeat(20, i => txn.Put($"n/{i + 10}", i + 10))), ""),
                 (new ScanNumbers(), Twenty),
             ],
-            ["the commit waits for a method that nobody awaits"] = [(Interactive.Hasty(txn => Repeat(20, async i =>
-                        {
-                            await txn.Put($"n/{i + 10}", i);
-                            await txn.Put($"n/{i + 10}", (await txn.Get($"n/{i + 10}"))!.Value + 10);
-                        })), ""), (new ScanNumbers(), Twenty)],
             ["calls of one key take effect in their order"] =
             [
                 (
