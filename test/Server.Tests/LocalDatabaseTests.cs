@@ -35,6 +35,9 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         Assert.Equal((ErrorCode.KeyspaceNotFound, Outcome.NotApplied), (failure.Code, failure.Outcome));
     }
 
+    /// <summary>
+    /// Only there: a grain runs one turn at a time, so no call ends while a method begins to await it.
+    /// </summary>
     [Fact]
     public async Task In_a_grain_the_commit_waits_for_methods_that_the_delegate_does_not_await()
     {

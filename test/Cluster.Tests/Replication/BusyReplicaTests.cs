@@ -40,6 +40,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", "v"); // its sync keeps the replica's turn
         var calls = _cluster.Service<AcceptorCalls>(0);
+        var node = _cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>(_cluster.Service<NodeOptions>(0).Name);
         Task<AppendAnswer> repeated;
         try
         {
@@ -51,7 +52,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
                 return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted;
             });
             await _cluster.UntilAsync(async () =>
-                await calls.AppendAsync([HeartbeatOf(busy), HeartbeatOf(idle)]).WaitAsync(Hanging.Limit)
+                await node.AppendAsync([HeartbeatOf(busy), HeartbeatOf(idle)]).WaitAsync(Hanging.Limit)
                     is [null, { Outcome: AppendOutcome.Accepted }]
             );
 

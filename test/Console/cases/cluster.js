@@ -27,6 +27,14 @@ export function clusterCases() {
         },
     );
 
+    scenario('the overview shows memory and disk of each node', { role: 'reader' }, async tab => {
+        for (const name of ['node1', 'node2', 'node3'])
+            await tab
+                .card('Memory and disk')
+                .getByRole('row', { name: new RegExp(`^${name}( \\d[\\d.,\\s]*\\w*B){4} `) })
+                .waitFor();
+    });
+
     scenario('one region needs no table', { role: 'admin' }, async tab => {
         await tab.link('Regions').click();
         await tab.sees('The region local has 3 nodes', 'This database has one region');

@@ -165,6 +165,18 @@ public static class Rows
                 (Interactive.Hasty(txn => Repeat(20, i => txn.Put($"n/{i + 10}", i + 10))), ""),
                 (new ScanNumbers(), Twenty),
             ],
+            ["methods that run at once read their own writes"] =
+            [
+                (
+                    new Interactive(async txn =>
+                    {
+                        await Task.WhenAll(Enumerable.Range(0, 20).Select(i => WriteTwiceAsync(txn, i)));
+                        return "";
+                    }),
+                    ""
+                ),
+                (new ScanNumbers(), Twenty),
+            ],
             ["calls of one key take effect in their order"] =
             [
                 (
@@ -251,5 +263,12 @@ public static class Rows
     {
         for (var i = 0; i < times; i++)
             _ = call(i);
+    }
+
+    private static async Task WriteTwiceAsync(Calls txn, int number)
+    {
+        var key = $"n/{number + 10}";
+        await txn.Put(key, number);
+        await txn.Put(key, (await txn.Get(key))!.Value + 10);
     }
 }
