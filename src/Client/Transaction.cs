@@ -14,7 +14,8 @@ namespace GrainDb.Client;
 /// all at once. The database gives up a transaction that makes no request for 15 seconds.
 /// <para>
 /// The commit waits for every call, also one that is not awaited. Calls of one key take effect in their order. After a
-/// write has failed nothing commits, even if the delegate catches the exception.
+/// write has failed nothing commits, even if the delegate catches the exception. Await each method of your own that
+/// makes several calls, because the commit can come between two of them.
 /// </para>
 /// </summary>
 public sealed class Transaction

@@ -8,7 +8,8 @@ namespace GrainDb.Server;
 /// <summary>
 /// One attempt of a transaction. It reads one snapshot and its own writes. The commit waits for every call, also one
 /// that is not awaited. Calls of one key take effect in their order. After a write has failed nothing commits, even if
-/// the delegate catches the exception.
+/// the delegate catches the exception. Await each method of your own that makes several calls, because the commit can
+/// come between two of them.
 /// </summary>
 public sealed class LocalTransaction
 {

@@ -9,8 +9,8 @@ namespace GrainDb.Engine.Replication;
 /// the own log in parallel, and knows what is committed. While a batch is under way, new records form the next one.
 /// <para>
 /// States: idle; resting (records wait for more to go with them, see <see cref="BatchRest"/>); busy (one batch is on
-/// its way); refusing (a full disk was found, the owner takes back what was pending); ended (for good: deposed, failed
-/// or stopped).
+/// its way, or several in a pipeline); refusing (a full disk was found, the owner takes back what was pending); ended
+/// (for good: deposed, failed or stopped).
 /// </para>
 /// <para>
 /// What holds: committed means durable in the own log and on a majority of the voters, and of this epoch (or before a
