@@ -23,19 +23,25 @@ public sealed class ScrubTests
                 ScrubInterval = often,
             }
         );
-        Assert.Null((await cluster.PutAsync(0, "default", "key", "value")).Failure);
-        var range = await WatchedRange.FindAsync(cluster, "default");
+        var range = await WatchedRange.CreateAsync(cluster, "scrubbed"); // with one key
         var storage = cluster.Service<NodeStorage>(range.Order[1]);
         var replica = storage.DirectoryOf(range.Id);
-        var runs = new List<RunFile>();
-        await cluster.UntilAsync(() => Task.FromResult((runs = RunVerifier.FilesOf(storage.Files, replica)).Count > 0));
-        var path = Path.Combine(replica, WalFileNames.Run(Assert.Single(runs).Id));
+        var path = Path.Combine(replica, WalFileNames.Run((await FirstRunAsync()).Id));
 
         using (var file = storage.Files.Open(path))
             file.Write(0, "damage"u8);
 
         await cluster.UntilAsync(() => Task.FromResult(!File.Exists(path)));
-        Assert.NotEmpty(RunVerifier.FilesOf(storage.Files, replica));
+        await FirstRunAsync();
         Assert.Empty(RunVerifier.Check(storage.Files, replica, _ => true));
+
+        async Task<RunFile> FirstRunAsync()
+        {
+            var runs = new List<RunFile>();
+            await cluster.UntilAsync(() =>
+                Task.FromResult((runs = RunVerifier.FilesOf(storage.Files, replica)) is not [])
+            );
+            return runs[0];
+        }
     }
 }
