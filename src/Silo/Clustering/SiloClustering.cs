@@ -73,6 +73,7 @@ public static class SiloClustering
         });
         silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = ResponseTimeout);
         silo.ReplaceStalledConnections();
+        ChunkingWriter.AddTo(silo);
         silo.Configure<DeploymentLoadPublisherOptions>(options =>
             options.DeploymentLoadPublisherRefreshTime = LoadReportInterval
         );

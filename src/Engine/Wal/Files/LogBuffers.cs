@@ -3,12 +3,12 @@ using System.Buffers;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Lends the buffers of logs and checkpoints. The shared pool keeps an array of each size for each thread, which for
-/// large ones adds up to a fifth of a small heap. So these come from a pool that keeps few.
+/// Lends the buffers of logs, checkpoints and large messages. The shared pool keeps an array of each size for each
+/// thread, which for large ones adds up to a fifth of a small heap. So these come from a pool that keeps few.
 /// </summary>
 internal static class LogBuffers
 {
-    private const int MaxSharedBytes = 128 << 10;
+    public const int MaxSharedBytes = 128 << 10;
 
     private static readonly ArrayPool<byte> Large = ArrayPool<byte>.Create(
         maxArrayLength: 4 << 20,
