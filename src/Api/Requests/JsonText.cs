@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Requests;
 
@@ -30,11 +31,11 @@ internal static class JsonText
         var rented =
             ascii.Length <= (ScratchBytes - 2) / LongestEscape
                 ? null
-                : ArrayPool<byte>.Shared.Rent(2 + ascii.Length + ((LongestEscape - 1) * CountEscapes(ascii)));
+                : BufferPool.Rent(2 + ascii.Length + ((LongestEscape - 1) * CountEscapes(ascii)));
         var text = rented ?? (_scratch ??= new byte[ScratchBytes]);
         writer.WriteRawValue(text.AsSpan(0, Quote(ascii, text)), skipInputValidation: true);
         if (rented is not null)
-            ArrayPool<byte>.Shared.Return(rented);
+            BufferPool.Return(rented);
     }
 
     private static int CountEscapes(ReadOnlySpan<byte> ascii)

@@ -1,10 +1,10 @@
-using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Requests;
 
@@ -92,9 +92,9 @@ internal static class JsonValues
 
     public static void WriteBase64(Utf8JsonWriter writer, ReadOnlySpan<byte> name, ReadOnlySpan<byte> bytes)
     {
-        var text = ArrayPool<byte>.Shared.Rent(Base64Url.GetEncodedLength(bytes.Length));
+        var text = BufferPool.Rent(Base64Url.GetEncodedLength(bytes.Length));
         JsonText.Write(writer, name, text.AsSpan(0, Base64Url.EncodeToUtf8(bytes, text)));
-        ArrayPool<byte>.Shared.Return(text);
+        BufferPool.Return(text);
     }
 
     private static void WriteText(Utf8JsonWriter writer, ReadOnlySpan<byte> name, ReadOnlySpan<byte> utf8, bool isAscii)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Api.Requests;
 
@@ -7,7 +8,7 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
     private const int FirstBytes = 16 * 1024;
 
-    private byte[] _bytes = ArrayPool<byte>.Shared.Rent(FirstBytes);
+    private byte[] _bytes = BufferPool.Rent(FirstBytes);
 
     public int Length { get; private set; }
 
@@ -40,7 +41,7 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         _bytes = [];
         Length = 0;
         if (bytes.Length > 0)
-            ArrayPool<byte>.Shared.Return(bytes);
+            BufferPool.Return(bytes);
     }
 
     private void Reserve(int bytes)
@@ -48,11 +49,11 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         var needed = Math.Max(bytes, 1);
         if (_bytes.Length - Length >= needed)
             return;
-        var larger = ArrayPool<byte>.Shared.Rent(
+        var larger = BufferPool.Rent(
             Math.Max(checked(Length + needed), Math.Min(_bytes.Length, Array.MaxLength / 2) * 2)
         );
         Written.CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(_bytes);
+        BufferPool.Return(_bytes);
         _bytes = larger;
     }
 }

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Ranges;
 
@@ -310,7 +311,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     private void ApplyWrite(KeyWrite write, Timestamp commit)
     {
         var length = StoredValue.LengthOf(write);
-        var stored = LogBuffers.Rent(length);
+        var stored = BufferPool.Rent(length);
         StoredValue.Write(write, stored);
         _replica.Store.Table.Apply(
             write.Key.Span,
@@ -319,6 +320,6 @@ internal sealed class ProposalQueue(Leadership leadership)
             RangeWriteCodec.ExpiresAt(write, commit),
             stored.AsSpan(0, length)
         );
-        LogBuffers.Return(stored);
+        BufferPool.Return(stored);
     }
 }

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
-using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.State;
 
@@ -291,11 +291,11 @@ internal sealed class TransactionState(RangeCapacity capacity)
             return;
         }
 
-        var bytes = LogBuffers.Rent(StoredValue.MaxOriginBytes + stored.Length);
+        var bytes = BufferPool.Rent(StoredValue.MaxOriginBytes + stored.Length);
         var length = StoredValue.WriteOrigin(from, bytes);
         stored.CopyTo(bytes.AsSpan(length));
         store.Apply(key, commit, tombstone, expiresAt, bytes.AsSpan(0, length + stored.Length));
-        LogBuffers.Return(bytes);
+        BufferPool.Return(bytes);
     }
 
     /// <summary>No key is empty, so an empty one stands for none.</summary>

@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Values;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
 
@@ -12,7 +12,7 @@ namespace GrainDb.Silo.Clustering;
 /// </summary>
 internal sealed class ChunkingWriter(PipeWriter inner) : PipeWriter
 {
-    public const int ChunkBytes = LogBuffers.MaxSharedBytes;
+    public const int ChunkBytes = BufferPool.MaxSharedBytes;
 
     /// <summary>The buffer that the caller is filling; null if that is the pipe's own.</summary>
     private byte[]? _large;
@@ -23,11 +23,12 @@ internal sealed class ChunkingWriter(PipeWriter inner) : PipeWriter
         {
             options.ConfigureSiloInboundConnection(Wrap);
             options.ConfigureSiloOutboundConnection(Wrap);
+            options.ConfigureGatewayInboundConnection(Wrap);
         });
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
-        _large = sizeHint > ChunkBytes ? LogBuffers.Rent(sizeHint) : null;
+        _large = sizeHint > ChunkBytes ? BufferPool.Rent(sizeHint) : null;
         return _large is null ? inner.GetMemory(sizeHint) : _large;
     }
 
@@ -49,7 +50,7 @@ internal sealed class ChunkingWriter(PipeWriter inner) : PipeWriter
             inner.Advance(length);
         }
 
-        LogBuffers.Return(large);
+        BufferPool.Return(large);
     }
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) =>

@@ -26,22 +26,31 @@ public sealed class ScrubTests
         var range = await WatchedRange.CreateAsync(cluster, "scrubbed"); // with one key
         var storage = cluster.Service<NodeStorage>(range.Order[1]);
         var replica = storage.DirectoryOf(range.Id);
-        var path = Path.Combine(replica, WalFileNames.Run((await FirstRunAsync()).Id));
+        var path = Path.Combine(replica, WalFileNames.Run(await SoundRunAsync()));
 
         using (var file = storage.Files.Open(path))
             file.Write(0, "damage"u8);
 
         await cluster.UntilAsync(() => Task.FromResult(!File.Exists(path)));
-        await FirstRunAsync();
-        Assert.Empty(RunVerifier.Check(storage.Files, replica, _ => true));
+        await SoundRunAsync();
 
-        async Task<RunFile> FirstRunAsync()
+        async Task<long> SoundRunAsync()
         {
             var runs = new List<RunFile>();
             await cluster.UntilAsync(() =>
-                Task.FromResult((runs = RunVerifier.FilesOf(storage.Files, replica)) is not [])
-            );
-            return runs[0];
+            {
+                try
+                {
+                    runs = RunVerifier.FilesOf(storage.Files, replica);
+                    Assert.Empty(RunVerifier.Check(storage.Files, replica, _ => true));
+                    return Task.FromResult(runs.Count > 0);
+                }
+                catch (FileNotFoundException)
+                {
+                    return Task.FromResult(false); // the node has just replaced a checkpoint
+                }
+            });
+            return runs[0].Id;
         }
     }
 }

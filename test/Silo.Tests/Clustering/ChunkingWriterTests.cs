@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using GrainDb.Silo.Clustering;
 using Xunit;
 
@@ -35,6 +36,9 @@ public sealed class ChunkingWriterTests
         Assert.True(pipe.Reader.TryRead(out var read));
         Assert.True(expected.WrittenSpan.SequenceEqual(read.Buffer.ToArray()));
         foreach (var segment in read.Buffer)
-            Assert.InRange(segment.Length, 0, Chunk);
+        {
+            Assert.True(MemoryMarshal.TryGetArray(segment, out var array));
+            Assert.InRange(array.Array!.Length, 1, Chunk);
+        }
     }
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Values;
 using K4os.Compression.LZ4;
 
 namespace GrainDb.Engine.Runs;
@@ -108,12 +109,12 @@ internal sealed class RunFileWriter(long id, RunSizes sizes, Action<ReadOnlySpan
 
     private BlockHandle Write(ReadOnlySpan<byte> block)
     {
-        var buffer = LogBuffers.Rent(block.Length);
+        var buffer = BufferPool.Rent(block.Length);
         var length = LZ4Codec.Encode(block, buffer.AsSpan(0, block.Length - 1 - (block.Length / LeastSavedPart)));
         var stored = length > 0 ? buffer.AsSpan(0, length) : block;
         var handle = new BlockHandle(_offset, stored.Length, block.Length, Crc32C.Compute(stored));
         append(stored);
-        LogBuffers.Return(buffer);
+        BufferPool.Return(buffer);
         _offset += stored.Length;
         return handle;
     }

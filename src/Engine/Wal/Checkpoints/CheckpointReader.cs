@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Wal;
 
@@ -89,7 +90,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            LogBuffers.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 
@@ -112,7 +113,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            LogBuffers.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 
@@ -183,7 +184,7 @@ public sealed class CheckpointReader : IDisposable
             TryReadBlock(file, header.Bytes, 0, ref buffer, out var length, out _).Length == 0
                 ? buffer[..length]
                 : null;
-        LogBuffers.Return(buffer);
+        BufferPool.Return(buffer);
         return block;
     }
 
@@ -249,7 +250,7 @@ public sealed class CheckpointReader : IDisposable
         }
         finally
         {
-            LogBuffers.Return(buffer);
+            BufferPool.Return(buffer);
         }
 
         return position == file.Length - CheckpointFooter.Bytes ? "" : "the blocks do not end at the footer";
@@ -274,8 +275,8 @@ public sealed class CheckpointReader : IDisposable
         length = (int)announced;
         if (buffer.Length < length)
         {
-            LogBuffers.Return(buffer);
-            buffer = LogBuffers.Rent(length);
+            BufferPool.Return(buffer);
+            buffer = BufferPool.Rent(length);
         }
 
         var block = buffer.AsSpan(0, length);

@@ -1,5 +1,6 @@
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Wal;
 
@@ -169,7 +170,7 @@ public sealed class WalBatch : IDisposable
         var buffer = _buffer;
         _buffer = [];
         if (buffer.Length > 0)
-            LogBuffers.Return(buffer);
+            BufferPool.Return(buffer);
     }
 
     private void Accept(int encodedBytes, Lsn lsn, Epoch epoch, Timestamp timestamp)
@@ -189,12 +190,12 @@ public sealed class WalBatch : IDisposable
         var needed = _end + bytes;
         if (needed <= _buffer.Length)
             return;
-        var larger = LogBuffers.Rent(
+        var larger = BufferPool.Rent(
             Math.Max(Math.Max(needed, InitialBytes), (int)Math.Min(_buffer.Length * 2L, MaxBytes))
         );
         _buffer.AsSpan(0, Math.Min(_end, _buffer.Length)).CopyTo(larger);
         if (_buffer.Length > 0)
-            LogBuffers.Return(_buffer);
+            BufferPool.Return(_buffer);
         _buffer = larger;
     }
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Wal;
 
@@ -54,7 +55,7 @@ internal sealed class EncodedReader(IWalFile file, SegmentSpan span) : IDisposab
         return true;
     }
 
-    public void Dispose() => LogBuffers.Return(_window);
+    public void Dispose() => BufferPool.Return(_window);
 
     private ReadOnlySpan<byte> ReadRecord(long position, long end)
     {
@@ -72,8 +73,8 @@ internal sealed class EncodedReader(IWalFile file, SegmentSpan span) : IDisposab
         {
             if (_window.Length < Math.Max(count, WindowBytes))
             {
-                LogBuffers.Return(_window);
-                _window = LogBuffers.Rent(Math.Max(count, WindowBytes));
+                BufferPool.Return(_window);
+                _window = BufferPool.Rent(Math.Max(count, WindowBytes));
             }
 
             _windowStart = position;

@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Wal;
 
@@ -105,7 +106,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         var length = file.Length;
         if (length > MaxSegmentFileBytes)
             throw new WalCorruptionException(path, 0, $"the file has {length} bytes, more than the largest segment");
-        var buffer = LogBuffers.Rent((int)length);
+        var buffer = BufferPool.Rent((int)length);
         try
         {
             var bytes = buffer.AsMemory(0, (int)length);
@@ -125,7 +126,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         }
         finally
         {
-            LogBuffers.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 

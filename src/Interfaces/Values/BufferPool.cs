@@ -1,12 +1,12 @@
 using System.Buffers;
 
-namespace GrainDb.Engine.Wal;
+namespace GrainDb.Interfaces.Values;
 
 /// <summary>
-/// Lends the buffers of logs, checkpoints and large messages. The shared pool keeps an array of each size for each
+/// Lends buffers whose size depends on the values in them. The shared pool keeps an array of each size for each
 /// thread, which for large ones adds up to a fifth of a small heap. So these come from a pool that keeps few.
 /// </summary>
-internal static class LogBuffers
+internal static class BufferPool
 {
     public const int MaxSharedBytes = 128 << 10;
 
