@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
@@ -102,6 +103,9 @@ internal static class TestedCluster
                         // balancer sets the time, and waits for it.
                         silo.Services.Node.BalanceAfter = TimeSpan.MaxValue;
                         configure(name, silo.Services);
+
+                        // The node copied this setting when it was registered.
+                        silo.Services.AddSingleton(new BalancerOptions(silo.Services.Node.BalanceAfter));
                     },
                 }
             );

@@ -53,7 +53,7 @@ public sealed class FailedTransferTests
         var driver = cluster.Service<SupervisorDriver>(others[0]);
         var enough = driver.Rounds + 12;
         await cluster.UntilAsync(() => Task.FromResult(driver.Rounds >= enough));
-        Assert.True(range.Leads(others[0]));
+        Assert.True(range.Leads(others[0]), $"{range}");
         Assert.Equal(before + 1, Handovers(others[0]));
     }
 
