@@ -74,6 +74,8 @@ public sealed class UpgradeTests
         var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var failed = refused.Where(request => !IsOfEndedTransaction(request, stops)).ToList();
         Report.Say($"{load.Requests.Count} other requests, {refused.Count - failed.Count} of ended transactions");
+        foreach (var slow in load.Requests.OrderByDescending(request => request.Returned - request.Invoked).Take(20))
+            Report.Say($"slow: {slow.Kind} at {slow.Node}, from {slow.Invoked} to {slow.Returned}");
         var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests, such as:\n{string.Join('\n', examples)}");
         await run.FinishWithoutFailedRequestAsync();
@@ -132,6 +134,7 @@ public sealed class UpgradeTests
     {
         node.Program = GrainDbProcess.Binary;
         var stop = await StoppedNodesTests.RestartAsync(run, node);
+        Report.Say($"{node.Name} ended at {stop.To}, and was back at {run.History.Now}");
         await run.WholeAgainAsync($"{node.Name} restarted");
         await run.WritesAgainAsync($"{node.Name} is upgraded", run.History.Now, [node]);
         return stop;
