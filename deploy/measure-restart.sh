@@ -118,10 +118,12 @@ if [ -z "$filled" ]; then
     "$loadtool" fill --endpoints "$(url 1)" --keyspace "$keyspace" --keys "$keys" --batch 200 --clients 8 \
         >"$scratch/fill" 2>&1 || { cat "$scratch/fill"; fail "not filled"; }
 fi
+# The ranges of a directory that was kept must load first, which can take longer than the writes last.
+for ((range = 0; range < ranges; range++)); do await "writable" writes_once 2 "$range"; done
 printf '%5s %8s %8s %8s %10s\n' round ready read write "caught up"
 for ((round = 1; round <= rounds; round++)); do
     "$loadtool" run --workload put --endpoints "$(url 2)" --keyspace "$keyspace" --keys "$keys" \
-        --duration "${write_seconds}s" --warmup 0s >"$scratch/load" 2>&1 || fail "not written"
+        --duration "${write_seconds}s" --warmup 0s >"$scratch/load" 2>&1 || fail "not written: $(cat "$scratch/load")"
     for i in "${killed[@]}"; do cluster kill "node$i"; done
     rm -f "$scratch"/at-*
     began=$EPOCHREALTIME
