@@ -5,7 +5,14 @@ using GrainDb.Faults.Transactions;
 namespace GrainDb.Faults.Recording;
 
 /// <summary>A request, when it ran, and what it was told.</summary>
-internal sealed record TimedRequest(string Kind, string Node, TimeSpan Invoked, TimeSpan Returned, Answer Answer);
+internal sealed record TimedRequest(
+    string Kind,
+    string Node,
+    string Path,
+    TimeSpan Invoked,
+    TimeSpan Returned,
+    Answer Answer
+);
 
 /// <summary>
 /// Clients for what applications ask beside single keys: transactions, sagas, eventual keys, lists and keyspaces. Each
@@ -230,7 +237,7 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
     {
         var invoked = history.Now;
         var answer = await _calls.SendAsync(method, node, path, body, null, CancellationToken.None);
-        _requests.Enqueue(new(kind, node.Name, invoked, history.Now, answer));
+        _requests.Enqueue(new(kind, node.Name, path, invoked, history.Now, answer));
         return answer;
     }
 }

@@ -63,9 +63,11 @@ public sealed class UpgradeTests
         await load.StartAsync(run.Cluster.Nodes);
         await EveryKindServedAsync(run, load);
         var stops = new List<(TimeSpan From, TimeSpan To)>();
+        var starts = new Dictionary<string, (TimeSpan From, TimeSpan To)>(StringComparer.Ordinal);
         foreach (var node in run.Cluster.Nodes)
         {
             stops.Add(await UpgradeAsync(run, node));
+            starts[node.Name] = (stops[^1].To, run.History.Now);
             await EveryKindServedAsync(run, load);
         }
 
@@ -74,7 +76,9 @@ public sealed class UpgradeTests
         var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var failed = refused.Where(request => !IsOfEndedTransaction(request, stops)).ToList();
         Report.Say($"{load.Requests.Count} other requests, {refused.Count - failed.Count} of ended transactions");
-        foreach (var slow in load.Requests.OrderByDescending(request => request.Returned - request.Invoked).Take(20))
+        var cold = failed.RemoveAll(request => IsOfColdCoordinator(request, load, starts));
+        Report.Say($"{cold} requests did not reach a coordinator that had just started");
+        foreach (var slow in load.Requests.OrderByDescending(request => request.Returned - request.Invoked).Take(5))
             Report.Say($"slow: {slow.Kind} at {slow.Node}, from {slow.Invoked} to {slow.Returned}");
         var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests, such as:\n{string.Join('\n', examples)}");
@@ -109,6 +113,24 @@ public sealed class UpgradeTests
                 && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To + Noticing),
             _ => false,
         };
+
+    /// <summary>
+    /// A node compiles its code during its first requests. On slow cores that it shares with the load, it can be silent
+    /// for long enough that others give up on its transactions (ADR 0034). Those of other nodes must not suffer.
+    /// </summary>
+    private static bool IsOfColdCoordinator(
+        TimedRequest request,
+        EveryRequest load,
+        Dictionary<string, (TimeSpan From, TimeSpan To)> starts
+    ) =>
+        request.Kind is "txn get" or "txn put"
+        && BlamesCoordinator(request)
+        && load.Requests.Any(begin =>
+            begin is { Kind: "txn begin", Answer.IsDone: true }
+            && begin.Answer.Text("id") == request.Path.Split('/')[1]
+            && begin.Returned >= starts[begin.Node].From
+            && request.Invoked <= starts[begin.Node].To
+        );
 
     private static bool BlamesCoordinator(TimedRequest request) =>
         request.Answer.Text("detail")?.StartsWith("the transaction's node did not answer", StringComparison.Ordinal)
