@@ -10,6 +10,9 @@ namespace GrainDb.Faults.Scenarios;
 /// </summary>
 public sealed class UpgradeTests
 {
+    /// <summary>The three requests of one transaction, for each of the six clients that commit.</summary>
+    private const int MaxColdFailures = 18;
+
     private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
 
     /// <summary>How long after a node's end the others may still take it for a member.</summary>
@@ -82,6 +85,7 @@ public sealed class UpgradeTests
             Report.Say($"slow: {slow.Kind} at {slow.Node}, from {slow.Invoked} to {slow.Returned}");
         var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests, such as:\n{string.Join('\n', examples)}");
+        Assert.InRange(cold, 0, MaxColdFailures);
         await run.FinishWithoutFailedRequestAsync();
     }
 
@@ -116,14 +120,14 @@ public sealed class UpgradeTests
 
     /// <summary>
     /// A node compiles its code during its first requests. On slow cores that it shares with the load, it can be silent
-    /// for long enough that others give up on its transactions (ADR 0034). Those of other nodes must not suffer.
+    /// for long enough that others give up on its transactions (ADR 0034).
     /// </summary>
     private static bool IsOfColdCoordinator(
         TimedRequest request,
         EveryRequest load,
         Dictionary<string, (TimeSpan From, TimeSpan To)> starts
     ) =>
-        request.Kind is "txn get" or "txn put"
+        (request.Kind, request.Answer.Said) is ("txn get", "503 unavailable") or ("txn put", "504 outcome_unknown")
         && BlamesCoordinator(request)
         && load.Requests.Any(begin =>
             begin is { Kind: "txn begin", Answer.IsDone: true }
