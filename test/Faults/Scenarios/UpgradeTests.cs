@@ -119,7 +119,7 @@ public sealed class UpgradeTests
         };
 
     /// <summary>
-    /// A node compiles its code during its first requests. On slow cores that it shares with the load, it can be silent
+    /// A node that starts catches up and compiles code. On slow cores that it shares with the load, it can be silent
     /// for long enough that others give up on its transactions (ADR 0034).
     /// </summary>
     private static bool IsOfColdCoordinator(
