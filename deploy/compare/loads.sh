@@ -113,7 +113,10 @@ load() { # side case seconds
             ;;
         etcd/*) "$scratch/client" -endpoints "$(etcd_leader)" -work "$2" -seconds "$3" -keys "$keys" ;;
         */transfer) load_loadtool "$(leader "$1" transfer)" transfer "$3" ;;
-        */tail) load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load" ;;
+        */tail)
+            # Each round starts the load tool anew. It must not compile its methods again while it measures.
+            DOTNET_TieredCompilation=0 load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load"
+            ;;
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
         */orders)
             "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
