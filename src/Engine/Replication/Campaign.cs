@@ -56,7 +56,7 @@ internal sealed class Campaign(
             Dictionary<Guid, PromiseAnswer> granted = isTrial ? [] : _granted;
             var own = AskSelf(isTrial);
             if (own.Outcome is PromiseOutcome.Recovering or PromiseOutcome.UnknownReplica)
-                return Unavailable("this replica lost records and is being rebuilt");
+                return Unavailable("this replica has no complete copy of the range yet");
             var round = own.Outcome == PromiseOutcome.Granted ? await AskOthersAsync(own, granted, isTrial) : [own];
             if (
                 round
