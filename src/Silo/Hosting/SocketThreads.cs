@@ -20,8 +20,8 @@ internal static class SocketThreads
     public const string Switch = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
     /// <summary>
-    /// The runtime's setting for the number of these threads. GrainDb uses half the number of processors, because more
-    /// slow scans down. But a single one would keep all gets on one of two processors.
+    /// The runtime's setting for the number of these threads. GrainDb uses half the number of processors. More of them
+    /// answer more gets, but slow scans down and lengthen the tail of puts.
     /// </summary>
     public const string Count = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
@@ -48,10 +48,7 @@ internal static class SocketThreads
         if (chosen is null)
             yield return (Switch, On);
         if ((chosen ?? On) == On && environment(Count) is null)
-            yield return (
-                Count,
-                Math.Min(processors, Math.Max(2, processors / 2)).ToString(CultureInfo.InvariantCulture)
-            );
+            yield return (Count, Math.Max(1, processors / 2).ToString(CultureInfo.InvariantCulture));
     }
 
     public static void Configure(SocketTransportOptions transport) => transport.UnsafePreferInlineScheduling = AreUsed;

@@ -7,7 +7,7 @@ public sealed class SocketThreadsTests
 {
     [Theory]
     [InlineData(null, null, 8, "1", "4")]
-    [InlineData(null, null, 2, "1", "2")]
+    [InlineData(null, null, 2, "1", "1")]
     [InlineData(null, null, 1, "1", "1")]
     [InlineData(null, "3", 8, "1", null)]
     [InlineData("1", null, 8, null, "4")]
