@@ -41,11 +41,12 @@ public sealed class FailedTransferTests
         votes.Loser = ($"Silo_{best}", range.Id);
         await range.ReleaseAsync(best);
         var nodes = cluster.Service<INodes>(others[0]);
-        await cluster.UntilAsync(async () =>
-        {
-            var hasLost = Handovers(others[0]) > before && votes.HasLost;
-            return await nodes.AskToCampaignAsync(nodes.Self, range.Id, ElectionReason.Operator) && hasLost;
-        });
+        Task<bool> CampaignAsync() => nodes.AskToCampaignAsync(nodes.Self, range.Id, ElectionReason.Operator);
+        await cluster.UntilAsync(async () => Handovers(others[0]) > before || await CampaignAsync());
+
+        // A campaign during the handover could win before the better node has asked for a vote.
+        await cluster.UntilAsync(() => Task.FromResult(Handovers(others[0]) > before && votes.HasLost));
+        await cluster.UntilAsync(CampaignAsync);
         await range.UntilWrittenAsync(others[1], "meanwhile", "value");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled())); // the better node lacks nothing
 
