@@ -121,8 +121,13 @@ internal sealed record NodeRow(
     /// </summary>
     public const int FormatOf030 = 8;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> of release 0.4.0. <c>docs/formats/range-records.md</c> lists what it added.
+    /// </summary>
+    public const int FormatOf040 = 9;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = FormatOf030;
+    public const int CurrentRecordFormat = FormatOf040;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all
