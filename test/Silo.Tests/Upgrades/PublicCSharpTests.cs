@@ -13,6 +13,7 @@ public sealed class PublicCSharpTests
     [Theory]
     [InlineData("1969709")]
     [InlineData("5468e57a")]
+    [InlineData("c5bed4e8")]
     public void The_public_CSharp_of_a_release_is_still_there(string release)
     {
         var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", $"{release}.csharp.txt");

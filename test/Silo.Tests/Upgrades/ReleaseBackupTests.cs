@@ -9,6 +9,7 @@ public sealed class ReleaseBackupTests
 
     [Theory]
     [InlineData("5468e57a")]
+    [InlineData("c5bed4e8")]
     public async Task Both_are_whole(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -21,6 +22,7 @@ public sealed class ReleaseBackupTests
 
     [Theory]
     [InlineData("5468e57a")]
+    [InlineData("c5bed4e8")]
     public async Task Restored_they_answer_as_the_release_did(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -30,6 +32,8 @@ public sealed class ReleaseBackupTests
 
         await RunAsync(archive, ["restore", "incremental", .. at]);
         await server.AssertAnswersAsync(Restored(archive, "answers.jsonl"));
+        foreach (var lease in Directory.GetFiles(archive["."], "*.lease"))
+            await server.AssertLeaseHoldsItsKeysAsync(Path.GetFileNameWithoutExtension(lease), archive.Text(lease));
 
         await server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/shop?confirm=shop", "");
         await RunAsync(archive, ["restore", "full", "--keyspace", "shop", .. at]);

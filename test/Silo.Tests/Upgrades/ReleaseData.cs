@@ -8,7 +8,7 @@ public class ReleaseData : IAsyncLifetime
     private ReleaseServer? _server;
 
     public ReleaseData()
-        : this("5468e57a") { }
+        : this("c5bed4e8") { }
 
     protected ReleaseData(string release) => Archive = new ReleaseArchive(release);
 

@@ -9,10 +9,12 @@ public sealed class ReleaseMembershipTests
 {
     private static readonly string[] Nodes = ["eu1", "eu2", "eu3", "us1"];
 
-    [LongFact]
-    public async Task A_region_starts_alone_and_then_all_nodes_find_each_other_at_new_addresses()
+    [LongTheory]
+    [InlineData("5468e57a")]
+    [InlineData("c5bed4e8")]
+    public async Task A_region_starts_alone_and_then_all_nodes_find_each_other_at_new_addresses(string release)
     {
-        using var archive = new ReleaseArchive("5468e57a-membership");
+        using var archive = new ReleaseArchive($"{release}-membership");
         ProlongCertificates(archive);
         var replicas = Nodes.Select(node => archive.Text($"data/{node}/cluster/replica.json")).ToList();
         var ports = Nodes.ToDictionary(node => node, _ => TestPorts.Take(), StringComparer.Ordinal);

@@ -7,6 +7,7 @@ public sealed class ReleaseRegionsTests
 {
     [Theory]
     [InlineData("5468e57a")]
+    [InlineData("c5bed4e8")]
     public async Task Every_region_answers_as_the_release_did_and_takes_writes(string release)
     {
         using var archive = new ReleaseArchive($"{release}-regions");

@@ -103,6 +103,19 @@ internal sealed class ReleaseServer : IAsyncDisposable
     public async Task AssertAnswersAsync(IReadOnlyList<ReadAnswer> before) =>
         ReadAnswer.AssertAlike(before, await ReadAgainAsync(before));
 
+    /// <summary>A lease of <c>write_leases</c> is alive, and its end deletes its keys in both ranges.</summary>
+    public async Task AssertLeaseHoldsItsKeysAsync(string keyspace, string lease)
+    {
+        string[] keys = ["a-lease", "z-lease"];
+        await SendAsync(HttpMethod.Post, $"/v1/leases/{lease}/renew", "");
+        var held = (await ReadAsync($"/v1/leases/{lease}")).Json().GetProperty("keys").EnumerateArray();
+        Assert.Equal(keys, held.Select(each => each.GetProperty("key").GetString()!).Order(StringComparer.Ordinal));
+
+        await SendAsync(HttpMethod.Delete, $"/v1/leases/{lease}", "");
+        foreach (var key in keys)
+            Assert.Equal(404, (await ReadAsync($"/v1/kv/{keyspace}/{key}")).Status);
+    }
+
     /// <summary>Sends a request that must succeed; the result is its answer, which is JSON or nothing.</summary>
     public async Task<JsonElement> SendAsync(
         HttpMethod method,

@@ -3,7 +3,8 @@
 #
 #   write-data.sh RELEASE GRAINDB KIND [PORT]
 #
-# RELEASE is the commit, GRAINDB the program that was built from it, and PORT the first of 41 free ports (9100).
+# RELEASE is the commit, GRAINDB the program that was built from it, and PORT the first of 43 free ports (9100).
+# From c5bed4e8 on, `everything` needs ORLEANS_APP: the program test/Tools/OrleansApp, built from the same commit.
 #
 #   KIND        writes                      with
 #   everything  RELEASE.tar.gz              one of everything, as three killed nodes left it
@@ -15,6 +16,7 @@
 # certificates and private keys in it were made for it, and protect nothing. Nodes write the name of their host down:
 # `unshare -nu sh -c 'hostname release; ip link set lo up; write-data.sh ...'` gives them another, and free ports.
 set -euo pipefail
+shopt -s nullglob
 
 release=$1 graindb=$(realpath "$2") kind=$3 port=${4:-9100}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -32,6 +34,9 @@ fail() {
 
 # 1969709 has neither API keys, nor splits, nor backups.
 is_first_release() { [ "$release" = 1969709 ]; }
+
+# Runs, leases and the providers for Orleans came with c5bed4e8.
+has_runs() { ! is_first_release && [ "$release" != 5468e57a ]; }
 
 # Requests and verbs go to this node from here on.
 ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
@@ -210,6 +215,56 @@ write_later_features() { # name
     others+=("/v1/history/$1/"{lower,upper} "/v1/ring/locate?keyspace=$1&key="{lower,upper})
 }
 
+# A lease with a lock and a key of another range, and one that has ended. Leaves their ids in NAME.lease and NAME.ended.
+write_leases() { # name
+    local kind
+    for kind in lease ended; do
+        json 201 POST /v1/leases '{"ttl":"1h"}'
+        jq -r .id answer >"$1.$kind"
+        text 201 PUT "/v1/kv/$1/a-$kind?lease=$(cat "$1.$kind")" 'a lock' -H 'If-None-Match: *'
+        text 201 PUT "/v1/kv/$1/z-$kind?lease=$(cat "$1.$kind")" 'alive'
+    done
+    send 200 POST "/v1/leases/$(cat "$1.lease")/renew"
+    send 204 DELETE "/v1/leases/$(cat "$1.ended")"
+    kept+=("/v1/kv/$1/"{a,z}-{lease,ended})
+}
+
+# Several blocks in several runs, with a newer version and a deletion above older runs.
+write_runs() {
+    local round key puts
+    json 201 PUT /v1/keyspaces/many '{"partitions":1,"retention":"365d"}'
+    for round in 1 2; do
+        puts=$(jq -nc --argjson round $round '{writes: [range($round * 100; 400) |
+            {put: {keyspace: "many", key: "key-\(.)", value: ("round \($round) of \(.); " * 8)}}]}')
+        json 200 POST /v1/transact "$puts"
+        send 204 DELETE "/v1/kv/many/key-${round}50"
+        json 202 POST /v1/admin/checkpoint ''
+        await_operations
+    done
+    split many key-300
+    kept+=('/v1/kv/many?limit=1000' /v1/count/many)
+    for key in 100 150 250 299 300 399; do kept+=("/v1/kv/many/key-$key" "/v1/history/many/key-$key"); done
+}
+
+# A state, a reminder, a silo that has left, a subscription, and an event that was not delivered.
+write_rows_of_providers() {
+    local app=http://127.0.0.1:$((port + 41)) heard=/v1/kv/orleans-state/default/listener/waiting/heard
+    "${ORLEANS_APP:?}" Provider=graindb "Connection=$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY" Faults=true "Urls=$app" \
+        SiloPort=$((port + 42)) >app.log 2>&1 &
+    pids[app]=$!
+    await curl -sf "$app/ready"
+    curl -sf -X POST "$app/counters/reminded/7?publish=true" "$app/counters/reminded/reminder" || fail "the first count"
+    await answers '/v1/kv/orleans-state?prefix=default/listener/' '.items | length == 1'
+
+    # A listener that cannot read its state takes no event.
+    text 201 PUT $heard 'no state'
+    curl -sf -X POST "$app/counters/waiting/8?publish=true" || fail "the second count"
+    end TERM app
+    send 204 DELETE $heard
+    await answers /v1/kv/orleans-streams '.items | length == 1'
+    kept+=(/v1/kv/orleans-{state,reminders,members,streams})
+}
+
 everything() {
     # Reads that a restored backup answers alike, and the others.
     local kept=(
@@ -237,6 +292,7 @@ everything() {
         use_admin_key
         export GrainDb__Backups=backups
     fi
+    if has_runs; then export GRAINDB_TESTS_RUNS=Always; fi # each checkpoint flushes, however little there is
     for number in 1 2 3; do
         start_node "node$number" "$number" --membership file:table --bootstrap node1,node2,node3
     done
@@ -249,6 +305,11 @@ everything() {
         "$graindb" backup --to full
         note full.jsonl /v1/kv/shop /v1/history/shop/greeting
         write_later_features checkpointed
+    fi
+    if has_runs; then
+        write_leases checkpointed
+        write_rows_of_providers
+        write_runs
     fi
     json 202 POST /v1/admin/checkpoint ''
 
@@ -264,6 +325,7 @@ everything() {
         send 204 DELETE "/v1/admin/keys/$(jq -r .id answer)"
         others+=(/v1/admin/keys /v1/admin/audit /v1/whoami)
     fi
+    if has_runs; then write_leases logged; fi
 
     # Without node3: hints for it, siblings, a value that lost, a log that is behind.
     end KILL node3
@@ -277,7 +339,7 @@ everything() {
     if ! is_first_release; then
         "$graindb" backup --to incremental --since full
         note answers.jsonl "${kept[@]}"
-        pack -backup answers.jsonl full.jsonl backups
+        pack -backup answers.jsonl full.jsonl backups ./*.lease
     else
         note answers.jsonl "${kept[@]}"
     fi
@@ -298,8 +360,7 @@ everything() {
     done
     sleep 2
     end KILL node1 node2
-    shopt -s nullglob
-    pack '' answers.jsonl ./*.key data
+    pack '' answers.jsonl ./*.key ./*.lease ./*.ended data
 }
 
 membership() {
