@@ -139,14 +139,6 @@ public static class GrainDbNode
         services.TryAddSingleton(ControlOptions.Default);
         services.AddPart<NodeStorage>();
         services.AddPart<ClockWatch>();
-        services.AddSingleton(provider =>
-        {
-            var meta = new Lazy<MetaCache>(provider.GetRequiredService<MetaCache>);
-            return new RecordFormats(
-                () => meta.Value.Current is { LogsStampTerms: true },
-                () => meta.Value.Current is { SharesAppends: true }
-            );
-        });
         services.AddPart<ReplicaHost>();
         services.AddSingleton<NodeReplicas>();
         services.AddPart<LeaderTicks>();

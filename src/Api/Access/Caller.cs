@@ -43,8 +43,8 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
     /// <summary>Null if this node requires no keys.</summary>
     public static Caller? Of(HttpContext context) => context.Features.Get<Caller>();
 
-    /// <summary>Names the caller as the writer of a version, unless some node could not read that.</summary>
-    public KeyWrite Sign(KeyWrite write) => keys.RecordsWriters ? write with { Writer = _id } : write;
+    /// <summary>Names the caller as the writer of a version.</summary>
+    public KeyWrite Sign(KeyWrite write) => write with { Writer = _id };
 
     public TransactRequest Sign(TransactRequest request) =>
         request with

@@ -38,8 +38,7 @@ internal static class KeyedSagas
     /// <summary>
     /// Clients send a key quoted or bare (<see cref="IdempotencyKey"/>). Both forms get the id of the bare form, so
     /// they start one saga, also at the same moment. Earlier versions derived the id from the form that was sent. So
-    /// this looks for an existing saga under both ids. And while the cluster has nodes of earlier versions, a new saga
-    /// with a quoted key keeps the id of the quoted form, because those nodes look for it there.
+    /// this looks for an existing saga under both ids.
     /// </summary>
     public static async Task<(string Id, Failure? Unknown)> FindIdAsync(
         ISagaStore sagas,
@@ -58,7 +57,7 @@ internal static class KeyedSagas
         var (unknown, isThere) = await LookAsync(quoted);
         if (unknown is not null || (isThere && isQuoted))
             return (quoted, unknown);
-        if (!isThere && (!isQuoted || sagas.AllNodesKnowBothKeyForms))
+        if (!isThere)
             return (bare, null);
 
         // An earlier version may have started a saga for each form. Then each form keeps its own.

@@ -108,17 +108,7 @@ internal sealed record NodeRow(
     string? Http
 )
 {
-    /// <summary>
-    /// The <see cref="RecordFormat"/> of release 0.2.0, which added moves, splits, backups, write ids, regions, and the
-    /// ways around a silent node. Release 0.1.0 has zero, and no release has a number in between.
-    /// </summary>
-    public const int FormatOf020 = 7;
-
-    /// <summary>
-    /// The <see cref="RecordFormat"/> of release 0.3.0. It added earlier copies and room for copies, the terms of
-    /// idempotency keys, signed transaction ids, indexes in the paths of sagas, <c>ErrorCode.MemoryFull</c>,
-    /// kept and reported expiries, leases, and whether a delete found its key.
-    /// </summary>
+    /// <summary>The <see cref="RecordFormat"/> of release 0.3.0.</summary>
     public const int FormatOf030 = 8;
 
     /// <summary>

@@ -81,13 +81,6 @@ internal sealed class MetaSnapshot
                 StringComparer.Ordinal
             ),
         ];
-        WritesHaveIds = RecordsWriters = AvoidsSilentNodes = !catalog.IsFresh && AllNodesKnow(NodeRow.FormatOf020);
-        LogsStampTerms =
-            KnowsExpiries =
-            ReportsExisted =
-            SignsTransactions =
-            SharesAppends =
-                !catalog.IsFresh && AllNodesKnow(NodeRow.FormatOf030);
     }
 
     private sealed class Rows
@@ -130,12 +123,6 @@ internal sealed class MetaSnapshot
     public IReadOnlyList<KeyspaceRow> KeyspaceRows { get; }
 
     public IReadOnlyList<NodeRow> Nodes { get; }
-
-    /// <summary>Whether all nodes keep the expiry of a key for a put, and report expiries in feeds.</summary>
-    public bool KnowsExpiries { get; }
-
-    /// <summary>Whether all nodes tell if a transaction's delete found its key.</summary>
-    public bool ReportsExisted { get; }
 
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }
@@ -300,12 +287,6 @@ internal sealed class MetaSnapshot
     public bool IsGone(string node) => Lost.Contains(node) || FindNode(node) is null or { State: NodeState.Removed };
 
     /// <summary>
-    /// Whether ranges may move: all nodes know of it. One of an earlier version that is lost must not keep the others
-    /// from replacing it.
-    /// </summary>
-    public bool MayMove => Members.All(node => node.RecordFormat >= NodeRow.FormatOf020 || Lost.Contains(node.Name));
-
-    /// <summary>
     /// The live node that does what one node is enough for: the first by name. Two that believe that they are it do no
     /// harm. With linked regions it is in that of the catalog's first live replica, so two regions that miss only
     /// each other do not both take the part.
@@ -323,28 +304,11 @@ internal sealed class MetaSnapshot
     }
 
     /// <summary>
-    /// Whether writes get ids: all nodes know them. While the database is fresh, a node that already votes may have no
-    /// row yet.
+    /// Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>. A node that is down counts until it
+    /// is removed. While the database is fresh, a node that already votes may have no row yet.
     /// </summary>
-    public bool WritesHaveIds { get; }
-
-    /// <summary>Whether a version may name the API key that wrote it.</summary>
-    public bool RecordsWriters { get; }
-
-    /// <summary>Whether all nodes answer the calls by which requests go around a silent node.</summary>
-    public bool AvoidsSilentNodes { get; }
-
-    /// <summary>Whether leaders log the terms of idempotency keys.</summary>
-    public bool LogsStampTerms { get; }
-
-    /// <summary>Whether all nodes take the appends of several ranges in one call.</summary>
-    public bool SharesAppends { get; }
-
-    /// <summary>Whether all nodes sign the ids of transactions that API keys begin.</summary>
-    public bool SignsTransactions { get; }
-
-    /// <summary>Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>.</summary>
-    public bool AllNodesKnow(int recordFormat) => Members.All(node => node.RecordFormat >= recordFormat);
+    public bool AllNodesKnow(int recordFormat) =>
+        !Catalog.IsFresh && Members.Any() && Members.All(node => node.RecordFormat >= recordFormat);
 
     /// <summary>
     /// Whether a range was deleted or replaced. Ids are never reused, so an old view errs only towards no.

@@ -55,9 +55,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             Generation: 1,
             [.. replicas]
         );
-        if (snapshot.AllNodesKnow(NodeRow.FormatOf030))
-            part = WithReaders(snapshot, range, part, isLive, newId);
-        return new SplitRow(range.Id, part, epoch.Value);
+        return new SplitRow(range.Id, WithReaders(snapshot, range, part, isLive, newId), epoch.Value);
     }
 
     private static RangeDescriptor WithReaders(

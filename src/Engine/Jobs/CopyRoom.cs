@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -8,11 +7,8 @@ using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Jobs;
 
-/// <summary>
-/// Asks nodes for room before a range is copied to them (<c>IncomingCopies</c>). Nodes of earlier versions
-/// are not asked.
-/// </summary>
-internal sealed class CopyRoom(ICatalog meta, INodes nodes, TimeProvider time)
+/// <summary>Asks nodes for room before a range is copied to them (<c>IncomingCopies</c>).</summary>
+internal sealed class CopyRoom(INodes nodes, TimeProvider time)
 {
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(1);
@@ -23,7 +19,7 @@ internal sealed class CopyRoom(ICatalog meta, INodes nodes, TimeProvider time)
     /// <returns>Why the node has no room; null if it has.</returns>
     public async Task<Failure?> ReserveAsync(string name, RoomRequest request)
     {
-        if (!Reserves(name) || await nodes.ReserveRoomAsync(name, request) is not { } refusal)
+        if (await nodes.ReserveRoomAsync(name, request) is not { } refusal)
             return null;
         foreach (var old in _refusedAt.Where(refused => time.GetElapsedTime(refused.Value) >= PauseAfterRefusal))
             _refusedAt.TryRemove(old);
@@ -38,13 +34,9 @@ internal sealed class CopyRoom(ICatalog meta, INodes nodes, TimeProvider time)
     /// <summary>Why ranges wait for room, as far as the nodes answer.</summary>
     public async Task<ILookup<RangeId, string>> FindRefusedAsync(CancellationToken cancellationToken)
     {
-        var answers = await Task.WhenAll(
-            nodes.Health.Up.Where(Reserves).Select(name => AskAsync(name, cancellationToken))
-        );
+        var answers = await Task.WhenAll(nodes.Health.Up.Select(name => AskAsync(name, cancellationToken)));
         return answers.SelectMany(copies => copies).ToLookup(copy => copy.Waiting, copy => copy.Reason);
     }
-
-    private bool Reserves(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.FormatOf030 };
 
     private async Task<RefusedCopy[]> AskAsync(string name, CancellationToken cancellationToken) =>
         await nodes

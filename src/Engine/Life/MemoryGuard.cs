@@ -77,12 +77,6 @@ public sealed class MemoryGuard(string node, long budgetBytes)
         }
     }
 
-    /// <summary>
-    /// Whether a node may run a version without <see cref="ErrorCode.MemoryFull"/>. Refusals travel between nodes, so
-    /// they have the code <see cref="ErrorCode.Overloaded"/> then. Like the other, it makes no node try again.
-    /// </summary>
-    public bool HasOlderPeers { get; set; }
-
     /// <summary>Why the node refuses writes, with figures and remedies; null while it takes them.</summary>
     public string? FullReason => Level >= MemoryLevel.Full ? Describe() : null;
 
@@ -148,7 +142,7 @@ public sealed class MemoryGuard(string node, long budgetBytes)
         );
 
     internal Failure Refusal(string detail) =>
-        Failure.NotApplied(HasOlderPeers ? ErrorCode.Overloaded : ErrorCode.MemoryFull, detail) with
+        Failure.NotApplied(ErrorCode.MemoryFull, detail) with
         {
             RetryAfter = RetryAfter,
         };

@@ -239,12 +239,7 @@ internal sealed class ForcedPlan
                 $"region {region} cannot be failed over by force: the catalog has no majority without it. "
                     + $"That needs a third region or a witness, added while {region} answers"
             );
-        return _snapshot.AllNodesKnow(NodeRow.FormatOf020)
-            ? null
-            : Failure.NotApplied(
-                ErrorCode.Unavailable,
-                "a node runs an earlier version, which does not know failovers; upgrade it first"
-            );
+        return null;
     }
 
     /// <summary>
@@ -254,23 +249,18 @@ internal sealed class ForcedPlan
         !_leftOut.Contains(range.Id.Value)
         && (_snapshot.FindSplit(range.Id) ?? _snapshot.FindSplitInto(range.Id)) switch
         {
-            null => true,
-            _ when !_snapshot.AllNodesKnow(NodeRow.FormatOf030) => false,
             { IsDivided: true, New.Id: var upper } => !_leftOut.Contains(upper.Value)
                 && Ranges.Any(other => other.Id == upper),
             _ => true,
         };
 
     /// <summary>What the other regions have of a range stays until its successor has copies there.</summary>
-    private EarlierCopy[]? FindEarlierCopies(RangeDescriptor range) =>
-        _snapshot.AllNodesKnow(NodeRow.FormatOf030)
-            ?
-            [
-                .. (range.EarlierCopies ?? [])
-                    .Concat(range.AllReplicas.Select(replica => new EarlierCopy(range.Id, replica)))
-                    .Where(copy => !IsInOldHome(copy.Replica.Node)),
-            ]
-            : null;
+    private EarlierCopy[] FindEarlierCopies(RangeDescriptor range) =>
+        [
+            .. (range.EarlierCopies ?? [])
+                .Concat(range.AllReplicas.Select(replica => new EarlierCopy(range.Id, replica)))
+                .Where(copy => !IsInOldHome(copy.Replica.Node)),
+        ];
 
     private bool ShouldHaveReader(RangeDescriptor range) =>
         (range.Readers ?? []).Any(reader => !IsInOldHome(reader.Node))

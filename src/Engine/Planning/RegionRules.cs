@@ -23,8 +23,6 @@ internal static class RegionRules
     {
         if (keyspace.Regions is not { } regions)
             return null;
-        if (CheckVersions(snapshot) is { } older)
-            return older;
         var rings = RegionRings.Of(snapshot);
         var rules = AllRules(regions).ToList();
         var problem = rules
@@ -42,16 +40,6 @@ internal static class RegionRules
             .FirstOrDefault(found => found is not null);
         return problem is null ? null : Invalid(problem);
     }
-
-    /// <summary>Returns why no keyspace may get regions yet; null if all nodes know them.</summary>
-    public static Failure? CheckVersions(MetaSnapshot snapshot) =>
-        snapshot.Members.FirstOrDefault(node => node.RecordFormat < NodeRow.FormatOf020) is { } older
-            ? Failure.NotApplied(
-                ErrorCode.Unavailable,
-                $"node {older.Name} runs an earlier version, which does not know the regions of keyspaces; "
-                    + "upgrade it first"
-            )
-            : null;
 
     /// <summary>Returns why a region cannot hold data; null if it can.</summary>
     public static string? RegionProblem(RegionRings rings, string region, string member) =>

@@ -19,11 +19,7 @@ internal static class SystemRegions
             rings.DataRegions.Count + rings.WitnessRegions.Count >= RegionPlacement.RegionsToSurvive
                 ? Survival.Region
                 : Survival.Node;
-        if (
-            survive == (keyspace.Regions?.Survive ?? Survival.Node)
-            || !snapshot.AllNodesKnow(NodeRow.FormatOf020)
-            || RegionsOf(snapshot, map) is not { } regions
-        )
+        if (survive == (keyspace.Regions?.Survive ?? Survival.Node) || RegionsOf(snapshot, map) is not { } regions)
             return keyspace;
         return keyspace with
         {
@@ -65,7 +61,7 @@ internal static class SystemRegions
 
     private static KeyspaceDescriptor WithReaders(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
-        if (RegionsOf(snapshot, map) is not { IsPinned: false } regions || !snapshot.AllNodesKnow(NodeRow.FormatOf020))
+        if (RegionsOf(snapshot, map) is not { IsPinned: false } regions)
             return map.Keyspace;
         var wanted = regions with { Readers = [.. rings.DataRegions.Where(region => region != regions.Home)] };
         return RegionRules.Same(wanted, regions)

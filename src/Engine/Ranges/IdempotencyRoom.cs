@@ -27,14 +27,8 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
     private bool IsShortOfMemory =>
         _replica.Options.Memory.Level >= MemoryLevel.Tight || leadership.Log!.QuorumMemory >= MemoryLevel.Full;
 
-    /// <summary>
-    /// Returns the terms to log with a stamp; null if none are logged. A range that has terms goes on logging them,
-    /// also on a node that has just started and has not read the catalog. Requires the gate.
-    /// </summary>
-    public StampTerms? TermsOf(IdempotencyStamp? stamp) =>
-        stamp is not null && (_replica.Transactions.Idempotency.RoomBytes > 0 || leadership.Options.LogsStampTerms())
-            ? _bounds.TermsOf(stamp)
-            : null;
+    /// <summary>Returns the terms to log with a stamp; null without a stamp.</summary>
+    public StampTerms? TermsOf(IdempotencyStamp? stamp) => stamp is null ? null : _bounds.TermsOf(stamp);
 
     /// <summary>Returns the refusal of a new key; null if it may be logged. Requires the gate.</summary>
     public Failure? CheckCapacity(StampTerms? terms) =>

@@ -34,10 +34,4 @@ public sealed record RangeLeaderOptions(
 {
     /// <summary>What the leader promises for idempotency keys.</summary>
     public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
-
-    /// <summary>
-    /// Whether all nodes can read the terms of an idempotency key. Until then no key is guaranteed. Fast: called with
-    /// the replica's gate.
-    /// </summary>
-    public Func<bool> LogsStampTerms { get; init; } = static () => true;
 }

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Ranges;
 /// holds for all attempts.
 /// <para>The sender must ignore the answer of an attempt once it has sent the next one.</para>
 /// </summary>
-/// <param name="Id">The write's id; none if some nodes cannot read ids.</param>
+/// <param name="Id">The write's id; none if it is never repeated under one.</param>
 /// <param name="HasKey">
 /// Whether the write has an idempotency key. The range knows it by that too, but only if it took effect.
 /// </param>

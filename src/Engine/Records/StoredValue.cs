@@ -103,17 +103,6 @@ public static class StoredValue
         return WriterLength(stored) == 0 ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(stored[1..]);
     }
 
-    /// <summary>Returns stored bytes without their writer.</summary>
-    /// <exception cref="InvalidDataException">The origin or the writer is truncated.</exception>
-    public static ReadOnlyMemory<byte> WithoutWriter(ReadOnlyMemory<byte> stored)
-    {
-        var origin = OriginLength(stored.Span);
-        if (WriterLength(stored.Span[origin..]) == 0)
-            return stored;
-        byte[] shorter = [.. stored.Span[..origin], .. stored.Span[(origin + WriterBytes)..]];
-        return shorter;
-    }
-
     private static int WriterLength(ReadOnlySpan<byte> afterOrigin) =>
         afterOrigin is not [HasWriter, ..] ? 0
         : afterOrigin.Length >= WriterBytes ? WriterBytes

@@ -46,8 +46,8 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     /// <summary>Told of a flush or merge that has failed. The next round tries again.</summary>
     public Action<Exception>? Failed { get; init; }
 
-    /// <summary>Whether a replica may get its first run. An older node could not take its snapshots.</summary>
-    public bool MayBegin => Use != RunUse.Never && !memory.HasOlderPeers;
+    /// <summary>Whether a replica may get its first run.</summary>
+    public bool MayBegin => Use != RunUse.Never;
 
     public long WrittenBytes => Volatile.Read(ref _writtenBytes);
 

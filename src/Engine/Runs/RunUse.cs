@@ -9,6 +9,6 @@ internal enum RunUse
     /// <summary>In every round, and without a cache, so that most reads of any test need the disk.</summary>
     Always,
 
-    /// <summary>Not at all, as beside an older node.</summary>
+    /// <summary>Not at all, so that a test can fill the memory.</summary>
     Never,
 }

@@ -66,9 +66,6 @@ public sealed record CoordinatorContext
     /// </summary>
     public Func<Task<Timestamp?>> ReadClocks { get; init; } = static () => Task.FromResult<Timestamp?>(null);
 
-    /// <summary>Whether every node of the cluster can read prepare records that contain an expiry.</summary>
-    public Func<bool> PreparesExpiry { get; init; } = static () => true;
-
     /// <summary>
     /// Finds a keyspace. The failure says that it does not exist, or that this cannot be determined now.
     /// </summary>

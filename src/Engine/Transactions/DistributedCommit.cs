@@ -265,7 +265,7 @@ internal sealed class DistributedCommit
     )
     {
         var mayHold = false;
-        var work = ToPrepare(participant.Work);
+        var work = participant.Work;
         for (var failed = 1; ; failed++)
         {
             var answer = await _context.Ranges.PrepareAsync(
@@ -386,16 +386,4 @@ internal sealed class DistributedCommit
 
         return earliest;
     }
-
-    /// <summary>
-    /// Returns the work that a participant prepares. If some replicas cannot read a fixed expiry in the record, the
-    /// write uses a time to live instead. The key then expires later by the milliseconds until the commit.
-    /// </summary>
-    private TransactionWork ToPrepare(TransactionWork work) =>
-        _context.PreparesExpiry() || !Array.Exists(work.Writes, write => !write.ExpiresAt.IsZero)
-            ? work
-            : work with
-            {
-                Writes = [.. work.Writes.Select(write => write with { ExpiresAt = Timestamp.Zero })],
-            };
 }

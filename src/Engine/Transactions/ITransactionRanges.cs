@@ -31,17 +31,6 @@ public interface ITransactionRanges
     );
 
     /// <summary>
-    /// Returns the versions of a routing key. Only needed if the range's leader runs an earlier version, whose reads do
-    /// not return the expiry.
-    /// </summary>
-    ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    );
-
-    /// <summary>
     /// Reads a page from the first range of an interval, in scan order. <see cref="ScanResult.ResumeKey"/> is null only
     /// at the end of the whole interval. At the end of a range it is the beginning of the next one.
     /// </summary>

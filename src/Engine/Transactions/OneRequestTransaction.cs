@@ -134,7 +134,7 @@ public sealed class OneRequestTransaction
             _request.Writes.Select(write =>
                 write.Increment is null && !write.Write.KeepsExpiry && !WriteRules.IsReportedDelete(_request, write)
                     ? NoRead
-                    : ReadBaseAsync(keys, write, budget, cancellationToken)
+                    : ReadBaseAsync(keys, write)
             )
         );
         await Task.WhenAll(checks, reads, bases);
@@ -285,44 +285,13 @@ public sealed class OneRequestTransaction
         return null;
     }
 
-    /// <summary>
-    /// Reads the version that a write replaces. Only an increment needs the value, and a delete needs no expiry.
-    /// </summary>
-    private async Task<ReadResult> ReadBaseAsync(
-        SharedReads keys,
-        TransactWrite write,
-        TimeBudget budget,
-        CancellationToken cancellationToken
-    )
-    {
-        var purpose = write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value;
-        var read = await keys.ReadAsync(write.Keyspace, write.Write.Key, purpose);
-        if (!read.Found || read.ExpiresAt is not null || write.Write.Kind == WriteKind.Delete)
-            return read;
-        var (routes, missing) = await _context.FindKeyspaceAsync(write.Keyspace, budget.Left, cancellationToken);
-        if (routes is null)
-            return ReadResult.Failed(missing!);
-        var history = await _context.Ranges.HistoryAsync(
+    /// <summary>Reads the version that a write replaces. Only an increment needs the value.</summary>
+    private static async Task<ReadResult> ReadBaseAsync(SharedReads keys, TransactWrite write) =>
+        await keys.ReadAsync(
             write.Keyspace,
-            RoutingKey.Of(routes.Keyspace.Partitioning, write.Write.Key),
-            budget.Left,
-            cancellationToken
+            write.Write.Key,
+            write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value
         );
-        if (history.Failure is { } failure)
-            return ReadResult.Failed(failure);
-        foreach (var version in history.Versions)
-        {
-            if (version.Version == read.Version)
-                return read with { ExpiresAt = version.ExpiresAt };
-        }
-
-        return ReadResult.Failed(
-            Failure.NotApplied(ErrorCode.TransactionConflict, "the version to replace has been removed; try again") with
-            {
-                Conflict = ConflictReason.Snapshot,
-            }
-        );
-    }
 
     private static async Task<(TransactFound? Found, Failure? Failure)> FindAsync(
         TransactionCoordinator transaction,

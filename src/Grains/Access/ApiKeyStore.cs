@@ -13,8 +13,6 @@ internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyS
 {
     public TimeSpan Age => cache.Age;
 
-    public bool RecordsWriters => cache.Current?.RecordsWriters == true;
-
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
 
     public bool Owns(string id, TransactionId transaction) =>

@@ -25,22 +25,8 @@ internal sealed class BackupJobs(
     private const int MaxUnanswered = 5;
 
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
-    public static void RequireRoom(MetaSnapshot snapshot, BackupJobKind kind)
+    public static void RequireRoom(MetaSnapshot snapshot)
     {
-        // A lost node may come back. It skips the row of a backup, but could not read what a restore writes: imports,
-        // and versions that name their writer.
-        if (
-            snapshot.Members.FirstOrDefault(node =>
-                node.RecordFormat < NodeRow.FormatOf020
-                && (kind == BackupJobKind.Restore || !snapshot.Lost.Contains(node.Name))
-            ) is
-            { } older
-        )
-            throw BackupFailures.Of(
-                ErrorCode.BackupConflict,
-                $"node {older.Name} runs an earlier version, which can neither back up nor restore; "
-                    + "upgrade it, or decommission it"
-            );
         if (snapshot.RunningJob is { Job: var running })
             throw BackupFailures.Of(
                 ErrorCode.BackupConflict,
@@ -90,7 +76,7 @@ internal sealed class BackupJobs(
         {
             if (snapshot.FindJob(job.Id) is not null)
                 return null;
-            RequireRoom(snapshot, job.Kind);
+            RequireRoom(snapshot);
             return BackupHistory
                 .Outdated(snapshot.BackupJobs)
                 .Select(old => MetaChange.Delete(MetaRows.BackupJobKey(old.Job.Id)))

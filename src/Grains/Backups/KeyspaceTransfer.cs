@@ -82,14 +82,6 @@ internal sealed class KeyspaceTransfer(
     public async Task WriteAsync(JobRun run, KeyspaceMap map, IEnumerable<MvccRow> rows)
     {
         var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
-        // Some node cannot read a version that names its writer.
-        if (isStrong && !meta.Current!.AllNodesKnow(NodeRow.FormatOf020))
-            rows = rows.Select(row =>
-                row with
-                {
-                    Version = row.Version with { Value = StoredValue.WithoutWriter(row.Version.Value) },
-                }
-            );
         foreach (var ofRange in rows.GroupBy(row => map.IndexOf((isStrong ? row.Key : map.RoutingKeyOf(row.Key)).Span)))
         {
             var versions = VersionBlock.Encode(ofRange);

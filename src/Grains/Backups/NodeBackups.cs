@@ -56,7 +56,7 @@ internal sealed class NodeBackups(
                 $"backup '{name}' exists, and backups are never overwritten; choose another name"
             );
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot, BackupJobKind.Backup);
+        BackupJobs.RequireRoom(snapshot);
         if (previous is not null && (previous.Database != snapshot.Catalog.DatabaseId || previous.Timestamp >= at))
             throw BackupFailures.Invalid(
                 $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
@@ -79,7 +79,7 @@ internal sealed class NodeBackups(
             return repeated;
         var chain = ReadFiles(() => OpenChain("from", request.From));
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot, BackupJobKind.Restore);
+        BackupJobs.RequireRoom(snapshot);
         if (
             !snapshot.Catalog.HadCache
             || BackupCleanUp.MissingDefaults(snapshot).Any()

@@ -57,8 +57,7 @@ internal sealed class RangeReading(
                             request with
                             {
                                 Generation = known.Generation,
-                                // Nodes of earlier versions would refuse the cursor of an expiry.
-                                WithExpiries = snapshot.KnowsExpiries,
+                                WithExpiries = true,
                                 Wait = WaitOf(budget, wait),
                             },
                             cancellationToken

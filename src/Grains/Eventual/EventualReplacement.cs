@@ -67,10 +67,7 @@ internal sealed class EventualReplacement(
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
         var rows = new List<MetaChange>();
-        var isKept = partitions
-            .Own.Where(IsLost)
-            .ToLookup(partition => FindOutdated(partition) is not null && !snapshot.MayMove);
-        foreach (var partition in isKept[false].Take(MaxAtOnce))
+        foreach (var partition in partitions.Own.Where(IsLost).Take(MaxAtOnce).ToList())
             rows.AddRange(
                 FindOutdated(partition) is { } outdated
                     ? [snapshot.Leave(partition.Range, outdated)]
@@ -79,11 +76,6 @@ internal sealed class EventualReplacement(
 
         if (rows.Count > 0 && ReferenceEquals(snapshot, meta.Current))
             await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken);
-        if (isKept[true].Any())
-            throw new InvalidOperationException(
-                "this data directory has replicas that were replaced while the node ran with another one. "
-                    + "Keep it, and upgrade all nodes; the replicas then hand their writes over"
-            );
     }
 
     /// <summary>This node's replica of a partition, if it has data and the partition's row names another.</summary>

@@ -41,12 +41,6 @@ internal sealed class LeaseHomes(
     /// <summary>The keyspace of a lease with a valid id. It may not exist.</summary>
     public static string KeyspaceOf(string id) => SystemKeyspaces.LeasesOf(LeaseId.RegionOf(id));
 
-    /// <summary>Refuses while the cluster has an older node: as the leader, it would end no lease.</summary>
-    public Failure? CheckNodes() =>
-        meta.Current?.Members.FirstOrDefault(member => member.RecordFormat < NodeRow.FormatOf030) is { } older
-            ? Unavailable($"node {older.Name} runs an earlier version, which has no leases; upgrade all nodes first")
-            : null;
-
     /// <summary>Creates the keyspace for a region's leases, unless it exists.</summary>
     /// <returns>Null if it exists now.</returns>
     public async ValueTask<Failure?> EnsureAsync(string? region, TimeBudget budget, CancellationToken cancellationToken)
@@ -92,7 +86,7 @@ internal sealed class LeaseHomes(
         var keyspace = SystemKeyspaces.LeasesKeyspace(region);
         try
         {
-            if ((meta.CutOffFailure ?? CheckNodes()) is { } refused)
+            if (meta.CutOffFailure is { } refused)
                 return refused;
             await catalog.EnsureAsync(keyspace, CancellationToken.None);
             return null;

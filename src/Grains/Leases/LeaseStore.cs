@@ -1,7 +1,6 @@
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -16,7 +15,6 @@ namespace GrainDb.Grains.Leases;
 internal sealed class LeaseStore(
     ILeaseRanges ranges,
     LeaseHomes homes,
-    MetaCache meta,
     NodeStorage storage,
     CoordinatorContext clients,
     TimeProvider time
@@ -35,7 +33,6 @@ internal sealed class LeaseStore(
     {
         var (budget, region) = (new TimeBudget(time, timeout), homes.OwnRegion);
         var refusal = LeaseLimits.Check(timeToLive)
-            ?? homes.CheckNodes()
             ?? storage.Memory.RefusalFrom(MemoryLevel.Full)
             ?? await homes.EnsureAsync(region, budget, cancellationToken);
         if (refusal is not null)
@@ -45,17 +42,18 @@ internal sealed class LeaseStore(
     }
 
     public async Task<LeaseResult> RenewAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Check(id) is { } refusal
+        LeaseId.Check(id) is { } refusal
             ? LeaseResult.Failed(refusal)
             : await _operations.RenewAsync(LeaseHomes.KeyspaceOf(id), id, new(time, timeout), cancellationToken);
 
     public async Task<LeaseResult> FindAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Check(id) is { } refusal
+        LeaseId.Check(id) is { } refusal
             ? LeaseResult.Failed(refusal)
             : await _operations.FindAsync(LeaseHomes.KeyspaceOf(id), id, new(time, timeout), cancellationToken);
 
     public async Task<Failure?> EndAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Check(id) ?? await _operations.EndAsync(LeaseHomes.KeyspaceOf(id), id, new(time, timeout), cancellationToken);
+        LeaseId.Check(id)
+        ?? await _operations.EndAsync(LeaseHomes.KeyspaceOf(id), id, new(time, timeout), cancellationToken);
 
     public async Task<WriteResult> PutAsync(
         string id,
@@ -81,13 +79,8 @@ internal sealed class LeaseStore(
             ? TransactResult.Failed(refusal)
             : await _writes.TransactAsync(request, new(time, timeout), cancellationToken);
 
-    /// <summary>Leases that exist go on if an older node joins.</summary>
-    private Failure? Check(string id) =>
-        LeaseId.Check(id) ?? (meta.Current?.FindActive(LeaseHomes.KeyspaceOf(id)) is null ? homes.CheckNodes() : null);
-
     /// <summary>The transaction runs with the rights of the database, so this checks those of a client.</summary>
     private Failure? Check(TransactRequest request) =>
         request.Writes.Select(LeasedWrites.Check).FirstOrDefault(failure => failure is not null)
-        ?? OneRequestTransaction.WhyNot(request, clients)
-        ?? homes.CheckNodes();
+        ?? OneRequestTransaction.WhyNot(request, clients);
 }

@@ -97,10 +97,7 @@ internal sealed class LeaderDrain(
             ReplicaHostLog.Drained(logger, count, (long)time.GetElapsedTime(started).TotalMilliseconds, left);
     }
 
-    /// <summary>
-    /// A node of an earlier version does not know the call. It may hand a range back, and takes it again when this node
-    /// refuses.
-    /// </summary>
+    /// <summary>A node that misses this may hand a range back, and takes it again when this node refuses.</summary>
     private async Task TellAsync(List<string> others)
     {
         var told = Task.WhenAll(others.Select(name => grains.GetGrain<INodeGrain>(name).NoteStoppingAsync(node.Name)));

@@ -91,14 +91,8 @@ internal sealed class MetaCache : ICatalog
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? MetaRange : _current?.FindRange(range);
 
-    /// <summary>
-    /// Returns the id for a new write to any range; none while some nodes cannot read ids, or this node has no
-    /// timestamps yet.
-    /// </summary>
-    public WriteId NewWriteId() =>
-        _current is { WritesHaveIds: true } && _storage.Clock.IsSettled
-            ? new(_storage.Clock.Now(), _sender)
-            : WriteId.None;
+    /// <summary>Returns the id for a new write to any range; none while this node has no timestamps yet.</summary>
+    public WriteId NewWriteId() => _storage.Clock.IsSettled ? new(_storage.Clock.Now(), _sender) : WriteId.None;
 
     /// <summary>A view that is at least as new as this call.</summary>
     /// <exception cref="GrainDbException">The catalog cannot be read, or does not exist yet.</exception>
@@ -357,7 +351,6 @@ internal sealed class MetaCache : ICatalog
     {
         if (_current is null && snapshot.Failovers is [.., var last])
             FailoverBeforeStart = last.Id;
-        _storage.Memory.HasOlderPeers = !snapshot.AllNodesKnow(NodeRow.FormatOf030);
         _current = snapshot;
     }
 

@@ -52,7 +52,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             options.Wal.MaxSegmentBytes
         );
         Files = new ReservingFileSystem(files, Room);
-        Memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes) { HasOlderPeers = true };
+        Memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes);
         Runs = new RunStorage(Memory, DiskThreads.Schedule)
         {
             Use = options.RunUse,

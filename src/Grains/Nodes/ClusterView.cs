@@ -323,27 +323,8 @@ internal sealed partial class ClusterView(
             await CommandAsync(range.Descriptor.Id, grain => grain.CollectGarbageAsync(), cancellationToken);
     }
 
-    /// <summary>
-    /// Asks twice, because the first call may only move the range's grain to a leader of an earlier release.
-    /// </summary>
-    private async Task CommandAsync(
-        RangeId range,
-        Func<IKeyRangeGrain, Task> command,
-        CancellationToken cancellationToken
-    )
-    {
-        Task AskAsync() =>
-            command(grains.GetGrain<IKeyRangeGrain>(range.Value)).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
-
-        try
-        {
-            await AskAsync();
-        }
-        catch (GrainDbException exception) when (exception.Failure.Code == ErrorCode.Unavailable)
-        {
-            await AskAsync();
-        }
-    }
+    private Task CommandAsync(RangeId range, Func<IKeyRangeGrain, Task> command, CancellationToken cancellationToken) =>
+        command(grains.GetGrain<IKeyRangeGrain>(range.Value)).WaitAsync(cancellationToken).OrThrowAsync(Unanswered);
 
     public Task<string?> GetReadinessAsync(CancellationToken cancellationToken) =>
         GetReadinessAsync(readsSuffice: false, cancellationToken);

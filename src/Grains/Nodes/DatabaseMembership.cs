@@ -229,21 +229,13 @@ internal sealed class DatabaseMembership(
                     )
                     && hints.Store is { Count: 0, Lost.Count: 0 },
             };
-            // Earlier versions drop the list with each change.
-            var listsRegions = snapshot.AllNodesKnow(NodeRow.FormatOf020);
-            if (
-                row == known
-                && (!listsRegions || snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
-            )
+            if (row == known && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
                 return snapshot;
-            var catalog = known is null
-                ? snapshot.Catalog with
-                {
-                    RingVersion = snapshot.Catalog.RingVersion + 1,
-                }
-                : snapshot.Catalog;
-            if (listsRegions)
-                catalog = catalog with { Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)] };
+            var catalog = snapshot.Catalog with
+            {
+                RingVersion = snapshot.Catalog.RingVersion + (known is null ? 1 : 0),
+                Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)],
+            };
             await meta.TryChangeAsync(
                 snapshot,
                 catalog,

@@ -35,17 +35,8 @@ internal sealed class RangeReports(RangeDescriptor range, NodeReports reports)
                 : FollowerProgress.CatchingUp;
         if (id == leader.Replica)
             return FollowerProgress.Current;
-        if (leader.CurrentFollowers is null)
-            return IsBehindOlderLeader(replica, leader) ? FollowerProgress.Behind : FollowerProgress.Current;
-        return leader.CurrentFollowers.Contains(id) ? FollowerProgress.Current
+        return leader.CurrentFollowers?.Contains(id) == true ? FollowerProgress.Current
             : leader.FollowersBehind?.Contains(id) == true ? FollowerProgress.Behind
             : FollowerProgress.CatchingUp;
     }
-
-    /// <summary>
-    /// A leader of 0.2.0 does not judge its followers. The reports are from different moments, so missing
-    /// records alone say nothing under load.
-    /// </summary>
-    private static bool IsBehindOlderLeader(ReplicaReport replica, ReplicaReport leader) =>
-        replica.Lsn < leader.Applied && replica.Snapshot.Add(ReplicationOptions.Default.BehindAfter) < leader.Snapshot;
 }

@@ -29,7 +29,6 @@ internal static class RangeStatusBuilder
                 LacksReplicas =
                     range.Replicas is [var first, ..] and { Length: < Usual }
                     && !few.Contains(range.Keyspace)
-                    && snapshot.MayMove
                     && snapshot.Rings.GetValueOrDefault(snapshot.RegionOf(first.Node) ?? "")?.Nodes.Count >= Usual,
             }
         );

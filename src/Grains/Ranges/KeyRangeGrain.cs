@@ -1,4 +1,3 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
@@ -10,13 +9,12 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Orleans.Concurrency;
 using Orleans.Placement;
-using Orleans.Runtime.Placement;
 
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// The address of a range, for Orleans clients, operators' commands and nodes of earlier releases. It forwards each
-/// call once, to the node that leads. It owns nothing, so it may be activated anywhere, and twice.
+/// The address of a range, for Orleans clients and operators' commands. It forwards each call once, to the node that
+/// leads. It owns nothing, so it may be activated anywhere, and twice.
 /// </summary>
 [RingPlacement]
 [GrainType(GrainTypes.Range)]
@@ -54,9 +52,11 @@ internal sealed class KeyRangeGrain(
         return Task.CompletedTask;
     }
 
-    public async Task<Lsn> CheckpointAsync() => await (await FindCurrentLeaderAsync()).CheckpointAsync();
+    public async Task<Lsn> CheckpointAsync() =>
+        await (await FindLeaderAsync(ElectionReason.Request)).Grain.CheckpointAsync();
 
-    public async Task<Timestamp> CollectGarbageAsync() => await (await FindCurrentLeaderAsync()).CollectGarbageAsync();
+    public async Task<Timestamp> CollectGarbageAsync() =>
+        await (await FindLeaderAsync(ElectionReason.Request)).Grain.CollectGarbageAsync();
 
     protected override async ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
@@ -87,23 +87,5 @@ internal sealed class KeyRangeGrain(
     {
         var remote = routes.FindRemote(Range, await DescribeAsync());
         return remote.To(await remote.SearchAsync(new LeaderNeed(reason)));
-    }
-
-    /// <summary>
-    /// A leader of an earlier release takes operators' commands only in this grain, which then moves there.
-    /// </summary>
-    private async Task<IRangeLeaderGrain> FindCurrentLeaderAsync()
-    {
-        var route = await FindLeaderAsync(ElectionReason.Request);
-        if (meta.Current?.FindNode(route.Node) is not { RecordFormat: < NodeRow.FormatOf030 })
-            return route.Grain;
-        if (live.FindInRegion(route.Node) is { } silo)
-            context.Migrate(new Dictionary<string, object> { [IPlacementDirector.PlacementHintKey] = silo });
-        throw new GrainDbException(
-            Failure.NotApplied(
-                ErrorCode.Unavailable,
-                $"range {Range} is led by an earlier release on node {route.Node}; try again in its region"
-            )
-        );
     }
 }

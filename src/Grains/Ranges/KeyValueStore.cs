@@ -38,7 +38,7 @@ internal sealed class KeyValueStore(
     )
     {
         var fence = new WriteFence(meta);
-        if ((KeyLimits.Check(write.Key) ?? fence.Refusal ?? KeptExpiry.Check(write, meta.Current)) is { } refused)
+        if ((KeyLimits.Check(write.Key) ?? fence.Refusal) is { } refused)
             return WriteResult.Failed(refused);
         var budget = new TimeBudget(time, timeout);
         var view = meta.Current;
@@ -242,19 +242,12 @@ internal sealed class KeyValueStore(
                 return HistoryResult.Failed(failure);
             if (snapshot.FindActive(keyspace) is { Keyspace: var found } && IsOfEarlierKeyspace(found, query.Before))
                 return HistoryResult.Failed(EarlierKeyspace(found));
-            var result = await calls
+            return await calls
                 .Leader(range!.Id)
                 .HistoryAsync(
                     new RangeHistory(routingKey, range.Generation) { Before = query.Before, Limit = query.Limit }
                 );
-            return KnowsPages(result) ? result
-                : result.Versions.Count < KeyLimits.MaxHistoryVersions ? query.CutFrom(result)
-                : HistoryResult.Failed(OnlyTheNewest);
         }
-
-        bool KnowsPages(HistoryResult result) =>
-            result.Versions.Count <= query.Limit
-            && (query.Before.IsZero || result.Versions.All(version => version.Version < query.Before));
     }
 
     public ValueTask<ScanResult> ScanAsync(
@@ -388,16 +381,6 @@ internal sealed class KeyValueStore(
         {
             GcThreshold = keyspace.CreatedAt,
         };
-
-    /// <summary>
-    /// Leaders of earlier versions answer with all versions that they may, whatever page is asked for.
-    /// </summary>
-    private static Failure OnlyTheNewest =>
-        Failure.NotApplied(
-            ErrorCode.Unavailable,
-            "the leader is of an earlier version, "
-                + $"which gives the newest {KeyLimits.MaxHistoryVersions} versions only; upgrade its node"
-        );
 
     private static Failure NoKeyspace(string keyspace) =>
         Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");

@@ -27,7 +27,6 @@ internal sealed class ReplicaHost(
     StateLoading loading,
     ReplicationOptions options,
     ITransactionRecovery recovery,
-    RecordFormats formats,
     TimeProvider time,
     ILogger<ReplicaHost> logger
 ) : FamilyHost<ReplicaSlot>(storage, time), ILeaderHost
@@ -244,7 +243,6 @@ internal sealed class ReplicaHost(
             )
             {
                 Idempotency = node.Idempotency,
-                LogsStampTerms = formats.LogsStampTerms,
             }
         );
         slot.Leader = leader; // from now on it gets its ticks

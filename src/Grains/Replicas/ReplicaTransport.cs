@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>
 /// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.
 /// </summary>
-internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, RecordFormats formats, TimeProvider time)
+internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, TimeProvider time)
 {
     private readonly ConcurrentDictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
 
@@ -31,9 +31,9 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, Rec
         return new Heartbeats(() => live.Find(node) is null ? null : grain);
     }
 
-    /// <summary>Null if the node is down, or may be of an earlier version.</summary>
+    /// <summary>Null if the node is down.</summary>
     private SharedAppends? AppendsTo(string node) =>
-        formats.SharesAppends() && live.Find(node) is not null
+        live.Find(node) is not null
             ? _appends.GetOrAdd(node, static (name, self) => self.NewAppends(name), this)
             : null;
 

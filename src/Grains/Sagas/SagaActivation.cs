@@ -22,7 +22,6 @@ namespace GrainDb.Grains.Sagas;
 internal abstract class SagaActivation(
     SagaLog log,
     SagaDefinitions definitions,
-    SagaPathGate paths,
     SagaCalls calls,
     SagaHomes homes,
     MemoryGuard memory,
@@ -142,8 +141,6 @@ internal abstract class SagaActivation(
             : await definitions.FindNewestAsync(start.Definition, timeout, CancellationToken.None);
         if (failure is not null)
             return SagaAnswer.Failed(failure);
-        if (await paths.ConfirmAsync(definition!, budget.Left, CancellationToken.None) is { } unconfirmed)
-            return SagaAnswer.Failed(unconfirmed);
         if (await CatchUpAsync(budget.Left) is { } unread)
             return SagaAnswer.Failed(unread);
 
@@ -162,7 +159,7 @@ internal abstract class SagaActivation(
                     start.Version is not null && !start.IsSameOnAnyVersion,
                     input,
                     start.TraceParent,
-                    paths.IsOpen,
+                    hasExtendedPaths: true,
                     done
                 ),
             budget.Left

@@ -20,7 +20,6 @@ internal sealed class SagaDefinitions(
     SagaRows rows,
     IKeyValueStore keys,
     SagaServiceRegistry services,
-    SagaPathGate paths,
     IEnumerable<SagaDefinition> builtIn,
     ILogger<SagaDefinitions> logger
 )
@@ -62,13 +61,8 @@ internal sealed class SagaDefinitions(
 
         // What an earlier version has stored can be stored again.
         problems = [.. definition.FindUnreachable(), .. definition.FindUnsupportedPaths()];
-        var whyNotNew =
-            problems.Count > 0
-                ? Unusable(problems)
-                : await paths.CheckStorableAsync(definition, timeout, cancellationToken);
-        return
-            whyNotNew is not null && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
-            ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? whyNotNew : absent)
+        return problems.Count > 0 && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
+            ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(problems) : absent)
             : await PutAsync(definition, stamp, timeout, cancellationToken);
     }
 

@@ -20,14 +20,13 @@ internal sealed class SagaGrain(
     RunningSagas running,
     SagaLog log,
     SagaDefinitions definitions,
-    SagaPathGate paths,
     SagaCalls calls,
     SagaHomes homes,
     NodeStorage storage,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, paths, calls, homes, storage.Memory, host, time, logger)
+) : SagaActivation(log, definitions, calls, homes, storage.Memory, host, time, logger)
 {
     protected override string Id => this.GetPrimaryKeyString();
 

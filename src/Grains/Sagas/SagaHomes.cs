@@ -62,8 +62,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         (region, meta.Current) switch
         {
             (null, _) => null,
-            (_, { } snapshot) when snapshot.AllNodesKnow(NodeRow.FormatOf020) => snapshot.Regions.ElementAtOrDefault(0)
-                == region
+            (_, { } snapshot) => snapshot.Regions.ElementAtOrDefault(0) == region
             || KeyspaceIn(region) != SystemKeyspaces.Sagas
                 ? null
                 : Failure.NotApplied(
@@ -72,7 +71,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
                 ),
             _ => Failure.NotApplied(
                 ErrorCode.Unavailable,
-                "sagas can name a region once all nodes are up and run this version"
+                "sagas can name a region once this node has read the catalog"
             ),
         };
 
@@ -111,6 +110,5 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
         && snapshot.Regions.ElementAtOrDefault(0) != region
         && snapshot.Members.Any(member =>
             member is { IsWitness: false, State: NodeState.Active } && member.Region == region
-        )
-        && snapshot.AllNodesKnow(NodeRow.FormatOf020);
+        );
 }

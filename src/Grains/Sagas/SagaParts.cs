@@ -15,7 +15,6 @@ internal static class SagaParts
         services.AddSingleton<IGrainHomes>(provider => provider.GetRequiredService<SagaHomes>());
         services.AddSingleton<SagaRows>();
         services.AddSingleton<SagaServiceRegistry>();
-        services.AddSingleton<SagaPathGate>();
         services.AddSingleton<SagaDefinitions>();
         services.AddSingleton<SagaLog>();
         services.AddSingleton<SagaCalls>();

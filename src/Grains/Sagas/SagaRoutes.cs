@@ -1,6 +1,5 @@
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 
@@ -12,7 +11,6 @@ namespace GrainDb.Grains.Sagas;
 /// </summary>
 internal sealed class SagaRoutes(
     NodeOptions node,
-    MetaCache meta,
     SagaHomes homes,
     GrainSearch search,
     HealthMonitor health,
@@ -36,7 +34,7 @@ internal sealed class SagaRoutes(
     )
     {
         var own = grains.GetGrain<ISagaGrain>(id);
-        if (meta.Current is not { AvoidsSilentNodes: true } || homes.NodeFor(own.GetGrainId()) is not null)
+        if (homes.NodeFor(own.GetGrainId()) is not null)
             return await ask(own).WaitAsync(budget.Left, time, cancellationToken);
 
         var grain = await FindAsync(id, own).WaitAsync(budget.Left, time, cancellationToken);

@@ -23,14 +23,13 @@ namespace GrainDb.Grains.Sagas;
 internal sealed class SagaStandInGrain(
     SagaLog log,
     SagaDefinitions definitions,
-    SagaPathGate paths,
     SagaCalls calls,
     SagaHomes homes,
     NodeStorage storage,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, paths, calls, homes, storage.Memory, host, time, logger)
+) : SagaActivation(log, definitions, calls, homes, storage.Memory, host, time, logger)
 {
     protected override string Id => field ??= StandInKey.Parse(this.GetPrimaryKeyString()).Saga;
 

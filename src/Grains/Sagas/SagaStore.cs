@@ -4,7 +4,6 @@ using System.Text.Unicode;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Sagas;
@@ -22,7 +21,6 @@ internal sealed class SagaStore(
     SagaDefinitions definitions,
     SagaList list,
     SagaHomes homes,
-    MetaCache meta,
     SagaRoutes routes,
     DatabaseTime time,
     ILogger<SagaStore> logger
@@ -34,7 +32,7 @@ internal sealed class SagaStore(
     /// <summary>Far below the time in which Orleans expects an answer.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
-    public bool AllNodesKnowBothKeyForms => meta.Current?.AllNodesKnow(NodeRow.FormatOf020) ?? false;
+    public bool AllNodesKnowBothKeyForms => true;
 
     public string? OwnRegion => homes.OwnRegion;
 

@@ -70,7 +70,7 @@ internal sealed class ClusterTopology(
         while (true)
         {
             var sizeOf = await sizes.AskAsync(cancellationToken);
-            var snapshot = await ReadAsync(cancellationToken);
+            var snapshot = await meta.RefreshAsync(cancellationToken);
             if (snapshot.Operations.FirstOrDefault(operation => operation.Id == plan) is { } begun)
                 return View(snapshot, begun); // the same request again
             if (
@@ -154,7 +154,7 @@ internal sealed class ClusterTopology(
         while (true)
         {
             var sizeOf = await sizes.AskAsync(cancellationToken);
-            var snapshot = await ReadAsync(cancellationToken);
+            var snapshot = await meta.RefreshAsync(cancellationToken);
             if (snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is not { } found)
                 return null;
             if (found.State != OperationState.Running)
@@ -193,7 +193,7 @@ internal sealed class ClusterTopology(
     {
         while (true)
         {
-            var snapshot = await ReadAsync(cancellationToken);
+            var snapshot = await meta.RefreshAsync(cancellationToken);
             var balancer = snapshot.Balancer ?? new BalancerRow("", IsOff: false);
 
             // Without a basis the ranges are placed anew: what was left undone meanwhile is caught up with.
@@ -222,7 +222,7 @@ internal sealed class ClusterTopology(
         while (true)
         {
             var sizeOf = await sizes.AskAsync(cancellationToken);
-            var snapshot = await ReadAsync(cancellationToken);
+            var snapshot = await meta.RefreshAsync(cancellationToken);
             if (snapshot.FindNode(name) is not { State: not NodeState.Removed } row)
                 throw Failed(ErrorCode.NodeNotFound, $"there is no node '{name}'");
             var nodes = snapshot.Nodes.Select(each => each == row ? change(row) : each).ToList();
@@ -290,23 +290,6 @@ internal sealed class ClusterTopology(
             $"{stuck.Count} ranges need a replica on {string.Join(", ", emptied)}, "
                 + $"because too few other nodes take ranges: {named}{(stuck.Count > MaxNamed ? ", …" : "")}"
         );
-    }
-
-    private async Task<MetaSnapshot> ReadAsync(CancellationToken cancellationToken)
-    {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
-        if (!snapshot.MayMove)
-        {
-            var older = snapshot.Members.First(row =>
-                row.RecordFormat < NodeRow.FormatOf020 && !snapshot.Lost.Contains(row.Name)
-            );
-            throw Failed(
-                ErrorCode.Unavailable,
-                $"node {older.Name} runs an earlier version, which does not know ranges that move; upgrade it first"
-            );
-        }
-
-        return snapshot;
     }
 
     private async Task<ILookup<RangeId, string>?> FindRefusedAsync(

@@ -147,8 +147,6 @@ internal sealed class PlannedFailover(
             throw Failed(ErrorCode.InvalidRequest, $"to is '{to}', the region that is to be left; name another one");
         if (RegionRules.RegionProblem(rings, to, "to") is { } problem)
             throw Failed(ErrorCode.InvalidRequest, problem);
-        if (RegionRules.CheckVersions(snapshot) is { } older)
-            throw new GrainDbException(older);
         if (keyspace is null)
             return;
         var map = snapshot.FindActive(keyspace)

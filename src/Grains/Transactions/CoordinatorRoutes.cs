@@ -1,5 +1,4 @@
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Transactions;
@@ -15,7 +14,6 @@ internal sealed class CoordinatorRoutes(
     TransactionRegions regions,
     GrainSearch search,
     HealthMonitor health,
-    MetaCache meta,
     IGrainFactory grains,
     TimeProvider time
 )
@@ -35,7 +33,7 @@ internal sealed class CoordinatorRoutes(
     {
         var grain = grains.GetGrain<ITransactionGrain>(transaction.ToString());
         var id = grain.GetGrainId();
-        if (!MaySearchFor(transaction))
+        if (!regions.IsCoordinatorInRegion(transaction))
             return await ask(grain).WaitAsync(budget.Left, time, cancellationToken);
 
         var isKnown = search.IsCached(id) || (open.Contains(transaction) && !health.View.IsAnySuspected);
@@ -65,10 +63,7 @@ internal sealed class CoordinatorRoutes(
     /// another region.
     /// </summary>
     public async Task<bool> IsOrphanAsync(TransactionId transaction) =>
-        MaySearchFor(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
-
-    private bool MaySearchFor(TransactionId transaction) =>
-        meta.Current is { AvoidsSilentNodes: true } && regions.IsCoordinatorInRegion(transaction);
+        regions.IsCoordinatorInRegion(transaction) && await search.FirstAsync(Coordinates(transaction)) is null;
 
     private Func<string, INodeGrain, Task<bool>> Coordinates(TransactionId transaction) =>
         (name, node) => health.UnlessSilentAsync(name, node.CoordinatesAsync(transaction));

@@ -32,12 +32,6 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         var (fence, writes) = (new WriteFence(meta), request.Writes.Count > 0);
         if (writes && fence.Refusal is { } fenced)
             return TransactResult.Failed(fenced);
-        foreach (var write in request.Writes)
-        {
-            if (KeptExpiry.Check(write.Write, meta.Current) is { } tooEarly)
-                return TransactResult.Failed(tooEarly);
-        }
-
         var budget = new TimeBudget(time, timeout);
 
         // A view that is older than a keyspace would not see in how many ranges the transaction lies.
@@ -48,13 +42,11 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         }
 
         if (request.Idempotency is not null)
-            request = request with { StoresDetails = meta.Current is { ReportsExisted: true } };
+            request = request with { StoresDetails = true };
         var result =
             meta.Current is { } snapshot && TransactRoute.Find(snapshot, request) is not null
                 ? await RunInOneRangeAsync(request, timeout, cancellationToken)
                 : null;
-        if (result?.Failure is { Code: ErrorCode.InvalidRequest } && MayKeepExpiry(request))
-            result = null; // it may be a leader of an earlier version: see RangeTransact.KeepsExpiry
         result ??= await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
         if (writes && result.Committed)
             result = fence.Confirm(result);
@@ -88,7 +80,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
                             .Leader(range.Id)
                             .TransactAsync(
                                 new RangeTransact(
-                                    ToRange(request, map),
+                                    TransactRoute.ToRange(request, map),
                                     id,
                                     TransactionDeadline.Of(id),
                                     range.Generation
@@ -165,18 +157,6 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         }
     }
 
-    private static TransactRequest ToRange(TransactRequest request, KeyspaceMap map) =>
-        TransactRoute.ToRange(
-            MayKeepExpiry(request) ? request with { AsOf = RangeTransact.KeepsExpiry } : request,
-            map
-        );
-
-    /// <summary>Whether it increments what clients wrote: the database's own numbers never expire.</summary>
-    private static bool MayKeepExpiry(TransactRequest request) =>
-        request.Writes.Any(write =>
-            write.Increment is not null && !write.Keyspace.StartsWith("system.", StringComparison.Ordinal)
-        );
-
     /// <summary>
     /// Answers that the outcome is unknown. The range is told of an abort, so a client that asks for the transaction
     /// need not wait for its deadline.
@@ -194,10 +174,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
     private static bool IsWorthAnother(Failure failure) =>
         failure.Code is ErrorCode.TransactionConflict or ErrorCode.IdempotencyInProgress;
 
-    /// <summary>
-    /// A range that is asked again tells when it committed, and nearly always what was read. A leader of an earlier
-    /// version does not.
-    /// </summary>
+    /// <summary>A range that is asked again tells when it committed, and nearly always what was read.</summary>
     private TransactResult Answered(TransactRequest request, TransactResult result)
     {
         context.Clock.TryReceive(result.CommitTimestamp);

@@ -26,15 +26,10 @@ internal sealed record SearchReach(IReadOnlyList<KeyScope>? Scopes, bool IsOwner
             return new([], IsOwner: false); // it has just been revoked
         var database = snapshot.Catalog.DatabaseId;
         string[] nodes = [TransactionOwner.AnyNode, .. snapshot.Nodes.Select(node => node.Name)];
-        if (
-            TransactionOwner.IsSigned(transaction, database, nodes, [key.Id])
-            || (!snapshot.SignsTransactions && TransactionOwner.IsMarked(transaction, key.Id))
-        )
+        if (TransactionOwner.IsSigned(transaction, database, nodes, [key.Id]))
             return new(key.Role < Role.Writer ? [] : key.Scopes, IsOwner: true); // a reader commits in no range
         var owners = snapshot.ApiKeys.Keys.Concat(snapshot.RevokedKeys.Ids).Append(TransactionOwner.Internal);
-        return !snapshot.SignsTransactions || TransactionOwner.IsSigned(transaction, database, nodes, owners)
-            ? new(key.Scopes, IsOwner: false)
-            : null;
+        return TransactionOwner.IsSigned(transaction, database, nodes, owners) ? new(key.Scopes, IsOwner: false) : null;
     }
 
     public bool Includes(KeyspaceDescriptor keyspace, RangeDescriptor range) =>

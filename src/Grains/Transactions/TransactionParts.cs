@@ -46,8 +46,6 @@ internal static class TransactionParts
                     : id,
             AreClocksRemote = () => provider.GetRequiredService<LiveNodes>().HasRemoteNodes,
             ReadClocks = provider.GetRequiredService<NodeClocks>().ReadAsync,
-            PreparesExpiry = () =>
-                provider.GetRequiredService<MetaCache>().Current?.AllNodesKnow(NodeRow.FormatOf020) ?? false,
             Random = static () =>
                 BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });

@@ -37,20 +37,6 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
             request.Reader?.Transaction ?? default
         );
 
-    public ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) =>
-        RunAsync(
-            snapshot => snapshot.FindActive(keyspace)?.Find(key.Span),
-            range => calls.Leader(range.Id).HistoryAsync(new RangeHistory(key, range.Generation)),
-            isWrite: false,
-            timeout,
-            cancellationToken
-        );
-
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         RangeScan request,

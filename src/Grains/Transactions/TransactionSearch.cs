@@ -370,8 +370,7 @@ internal sealed class TransactionSearch(
         CancellationToken cancellationToken
     )
     {
-        var snapshot = meta.Current;
-        RangeId[]? ranges = reach.Scopes is null ? null : [.. RangesOf(snapshot, reach)];
+        RangeId[]? ranges = reach.Scopes is null ? null : [.. RangesOf(meta.Current, reach)];
         if (timeout <= TimeSpan.Zero || ranges is [])
             return [];
         var asked = live.Names().Where(name => !health.View[name].IsSilent).Select(AskAsync).ToList();
@@ -386,9 +385,7 @@ internal sealed class TransactionSearch(
         Task<TransactionMemories> AskAsync(string name)
         {
             var node = grains.GetGrain<INodeGrain>(name);
-
-            // Nodes of earlier versions can only ask all of their ranges.
-            if (ranges is not null && snapshot is { SignsTransactions: true })
+            if (ranges is not null)
                 return health.UnlessSilentAsync(name, node.SearchTransactionAsync(transaction, ranges, fences));
             return health.UnlessSilentAsync(
                 name,

@@ -112,9 +112,8 @@ internal sealed class TransactionStore(
         }
     }
 
-    /// <summary>Nodes of earlier versions would refuse the owner of a signed id.</summary>
     private TransactionId WithOwner(TransactionId id, string owner) =>
-        meta.Current is { SignsTransactions: true } snapshot
+        meta.Current is { } snapshot
             ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, TransactionOwner.AnyNode, owner)
             : TransactionOwner.Mark(id, owner);
 
@@ -202,8 +201,6 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     )
     {
-        if (KeptExpiry.Check(write, meta.Current) is { } tooEarly)
-            return tooEarly;
         var budget = new TimeBudget(time, timeout);
         var failure = await CallAsync(
             transaction,
@@ -223,15 +220,6 @@ internal sealed class TransactionStore(
         CancellationToken cancellationToken
     )
     {
-        if (meta.Current is not { ReportsExisted: true })
-            return await ITransactionStore.ReadAndDeleteAsync(
-                this,
-                transaction,
-                keyspace,
-                delete,
-                timeout / 2,
-                cancellationToken
-            );
         var budget = new TimeBudget(time, timeout);
         var result = await CallAsync(
             transaction,

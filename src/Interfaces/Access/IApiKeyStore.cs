@@ -13,9 +13,6 @@ internal interface IApiKeyStore
     /// </summary>
     TimeSpan Age { get; }
 
-    /// <summary>Whether all nodes can read a version that names the API key that wrote it.</summary>
-    bool RecordsWriters { get; }
-
     /// <summary>Finds a key in this node's copy, which is about a second old while the catalog answers.</summary>
     ApiKey? Find(string id);
 

@@ -9,8 +9,8 @@ namespace GrainDb.Interfaces.Sagas;
 public interface ISagaStore
 {
     /// <summary>
-    /// Whether all nodes find a saga by both forms of its <c>Idempotency-Key</c>, with and without quotes, if it was
-    /// started without an id. Nodes of earlier versions find it only by the form that the client sends.
+    /// Superseded, and not read: all nodes find a saga by both forms of its <c>Idempotency-Key</c>, with and without
+    /// quotes.
     /// </summary>
     bool AllNodesKnowBothKeyForms => false;
 

@@ -144,7 +144,7 @@ public sealed record TransactRequest
 
     /// <summary>
     /// Whether the stored answer may have expiries and <see cref="TransactResult.Existed"/>. The node that gets the
-    /// request sets this once all nodes can read such an answer.
+    /// request sets this.
     /// </summary>
     [Id(9)]
     public bool StoresDetails { get; init; }
@@ -169,9 +169,8 @@ public sealed record RangeTransact(
 )
 {
     /// <summary>
-    /// Marks a request with increments, as its <see cref="TransactRequest.AsOf"/>, so that only a leader accepts it
-    /// that keeps the expiry of keys it increments. Leaders of earlier versions do not, and refuse this value with
-    /// <see cref="Errors.ErrorCode.InvalidRequest"/>. The caller then coordinates the transaction itself.
+    /// Nodes of 0.3.0 give this to a request with increments, as its <see cref="TransactRequest.AsOf"/>. A leader takes
+    /// it for zero.
     /// </summary>
     public static readonly Timestamp KeepsExpiry = Timestamp.Max;
 }

@@ -67,12 +67,9 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         }
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_write_names_its_key_only_if_all_nodes_can_read_that(bool recordsWriters)
+    [Fact]
+    public async Task A_write_names_its_key()
     {
-        Keys.RecordsWriters = recordsWriters;
         var secret = await AddAsync(key => key);
         _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", secret);
 
@@ -82,10 +79,7 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
             )
         ).EnsureSuccessStatusCode();
 
-        Assert.Equal(
-            recordsWriters ? Convert.ToUInt64(ApiKeySecret.IdOf(secret), 16) : 0,
-            _server.Store.LastWrite!.Writer
-        );
+        Assert.Equal(Convert.ToUInt64(ApiKeySecret.IdOf(secret), 16), _server.Store.LastWrite!.Writer);
     }
 
     [Fact]

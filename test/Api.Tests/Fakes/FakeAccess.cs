@@ -19,8 +19,6 @@ internal sealed class FakeAccess : IApiKeyStore, IAuditLog
     /// <summary>A refresh sets it to zero.</summary>
     public TimeSpan Age { get; set; }
 
-    public bool RecordsWriters { get; set; } = true;
-
     /// <summary>The acts that have ended.</summary>
     public ConcurrentQueue<AuditEntry> Ended { get; } = [];
 

@@ -26,8 +26,6 @@ internal sealed class FakeOrderSagas : ISagaStore
 
     public SagaStart? LastStart { get; private set; }
 
-    public bool AllNodesKnowBothKeyForms { get; set; } = true;
-
     /// <summary>How sagas look; a new one by default.</summary>
     public Func<SagaView, SagaView> Look { get; set; } = saga => saga;
 

@@ -117,29 +117,20 @@ public sealed class OrderRoutesTests : IAsyncLifetime
     /// <summary>
     /// Of two first requests at the same moment neither finds the other's order: the id has to make them one.
     /// </summary>
-    [Theory]
-    [InlineData(true, BareId)]
-    [InlineData(false, QuotedId)] // a node of 1969709 looks for the order under the key as it was sent
-    public async Task Both_forms_of_a_key_begin_one_order_once_all_nodes_know_both(bool allNodesDo, string quoted)
+    [Fact]
+    public async Task Both_forms_of_a_key_begin_one_order()
     {
-        _sagas.AllNodesKnowBothKeyForms = allNodesDo;
-
         using (await PostAsync(KeyedOrder, "key-1"))
             Assert.Equal(BareId, _sagas.LastStart!.Id);
         _sagas.Forget();
         using (await PostAsync(KeyedOrder, "\"key-1\""))
-            Assert.Equal(quoted, _sagas.LastStart!.Id);
+            Assert.Equal(BareId, _sagas.LastStart!.Id);
     }
 
     /// <summary>1969709 took the two forms for two keys: who sent both has two orders.</summary>
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task What_an_earlier_version_began_is_found_under_either_form_but_first_under_the_one_that_is_sent(
-        bool allNodesDo
-    )
+    [Fact]
+    public async Task What_an_earlier_version_began_is_found_under_either_form_but_first_under_the_one_that_is_sent()
     {
-        _sagas.AllNodesKnowBothKeyForms = allNodesDo;
         await BeginAsync(QuotedId);
         await AssertIsAsync("key-1", QuotedId);
         await AssertIsAsync("\"key-1\"", QuotedId);

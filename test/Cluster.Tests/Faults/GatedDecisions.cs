@@ -44,13 +44,6 @@ internal sealed class GatedDecisions(ITransactionRanges ranges, IResolutions res
         CancellationToken cancellationToken
     ) => ranges.ReadAsync(keyspace, request, timeout, cancellationToken);
 
-    public ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => ranges.HistoryAsync(keyspace, key, timeout, cancellationToken);
-
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         RangeScan request,

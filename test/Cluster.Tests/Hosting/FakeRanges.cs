@@ -74,11 +74,10 @@ internal sealed class FakeRanges
             options,
             storage,
             local,
-            new ReplicaTransport(grains, Live, new RecordFormats(() => true, () => false), Time),
+            new ReplicaTransport(grains, Live, Time),
             new StateLoading(Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
-            new RecordFormats(() => true, () => false),
             Time,
             NullLogger<ReplicaHost>.Instance
         );
@@ -492,6 +491,9 @@ internal sealed class FakeMetaLeader : SilentRange
         );
         _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(
             new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null)
+            {
+                RecordFormat = NodeRow.CurrentRecordFormat,
+            }
         );
     }
 
@@ -508,18 +510,6 @@ internal sealed class FakeMetaLeader : SilentRange
         _rows.Clear();
         foreach (var (key, value) in rows)
             _rows[key] = value;
-    }
-
-    /// <summary>The node, which was of the first release, runs this version now.</summary>
-    public void Upgrade()
-    {
-        _rows[MetaRows.NodeKey("n1")] = MetaRows.Encode(
-            new NodeRow("n1", Guid.Empty, "local", 1, NodeState.Active, null)
-            {
-                RecordFormat = NodeRow.CurrentRecordFormat,
-            }
-        );
-        Interfere();
     }
 
     public void Put<T>(string key, T row)

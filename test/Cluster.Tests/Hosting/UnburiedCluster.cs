@@ -31,13 +31,6 @@ internal sealed class UnburiedCluster : IAsyncDisposable
                 configure?.Invoke(services);
             }
         );
-        await Cluster.UntilAsync(() =>
-            Task.FromResult(
-                Enumerable
-                    .Range(0, nodes)
-                    .All(node => Cluster.Service<MetaCache>(node).Current is { AvoidsSilentNodes: true })
-            )
-        );
     }
 
     /// <summary>A node that is killed refuses calls, and one that is not swallows them.</summary>

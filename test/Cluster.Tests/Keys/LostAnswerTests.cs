@@ -27,26 +27,17 @@ public sealed class LostAnswerTests
     }
 
     [Fact]
-    public async Task A_refusal_of_the_repetition_does_not_make_the_first_attempt_certain()
+    public async Task A_refusal_that_the_range_has_not_logged_does_not_make_the_first_attempt_certain()
     {
         Leader.Refusals.Enqueue(Lost);
-        Leader.Refusals.Enqueue(Failure.NotApplied(ErrorCode.VersionMismatch, "it has another version"));
+        Leader.Refusals.Enqueue(Failure.NotApplied(ErrorCode.InvalidRequest, "it is out of bounds"));
         Assert.Equal(Lost, (await WriteAsync(Stamp)).Failure);
         Assert.Equal(2, Leader.Writes.Count);
     }
 
     [Fact]
-    public async Task Without_one_and_among_nodes_that_know_no_ids_it_is_not_written_twice()
+    public async Task Without_one_it_is_repeated_under_an_id()
     {
-        Leader.Refusals.Enqueue(Lost);
-        Assert.Equal(Lost, (await WriteAsync(null)).Failure);
-        Assert.True(Assert.Single(Leader.Writes).Id.IsNone);
-    }
-
-    [Fact]
-    public async Task Once_all_nodes_know_ids_it_is_repeated_under_one()
-    {
-        _ranges.Meta.Upgrade();
         Leader.Refusals.Enqueue(Failure.NotApplied(ErrorCode.Unavailable, "nobody leads"));
         Leader.Refusals.Enqueue(Lost);
         Assert.Null((await WriteAsync(null)).Failure);
@@ -57,7 +48,6 @@ public sealed class LostAnswerTests
     [Fact]
     public async Task It_is_not_repeated_in_a_later_keyspace_of_the_same_name()
     {
-        _ranges.Meta.Upgrade();
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         Leader.Refusals.Enqueue(Lost);
         var writing = Begin(null);

@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Cluster.Tests.Leases;
 
-/// <summary>Leases while nodes are down, older or cut off, and after a restore.</summary>
+/// <summary>Leases while nodes are down or cut off, and after a restore.</summary>
 public sealed class DisturbedLeaseTests
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(10);
@@ -18,19 +18,12 @@ public sealed class DisturbedLeaseTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_first_grant_waits_for_the_upgrade_of_every_node_but_not_for_one_that_is_down()
+    public async Task The_first_grant_does_not_wait_for_a_node_that_is_down()
     {
         await using var cluster = await LeaseHttp.StartAsync(3);
-        var (node, older) = (cluster.Nodes[0], cluster.Nodes[2]);
+        var node = cluster.Nodes[0];
         await cluster.StopAsync(2);
-        await SetFormatAsync(cluster, older.Name, NodeRow.FormatOf020);
 
-        var refused = await node.ExpectAsync(503, "POST /v1/leases", "{'ttl':'10s'}");
-
-        Assert.Contains(older.Name, refused["detail"], StringComparison.Ordinal);
-        await node.ExpectAsync(503, $"PUT /v1/kv/default/k?lease={new string('0', LeaseId.Digits)}", "1");
-        await node.ExpectAsync(404, "GET /v1/keyspaces/system.leases");
-        await SetFormatAsync(cluster, older.Name, NodeRow.CurrentRecordFormat);
         await node.HoldAsync("default/k", "2s");
         await cluster.UntilGoneAsync(node, "default/k");
     }
@@ -130,14 +123,4 @@ public sealed class DisturbedLeaseTests
         });
         return cluster.Nodes[leader];
     }
-
-    /// <summary>Writes the row of a node that is down as a node of another version would have.</summary>
-    private static Task SetFormatAsync(GrainDbCluster cluster, string node, int format) =>
-        cluster.UntilAsync(async () =>
-        {
-            var meta = cluster.Service<MetaRequests>(0);
-            var snapshot = await meta.RefreshAsync(Token);
-            var row = MetaChange.Put(MetaRows.NodeKey(node), snapshot.FindNode(node)! with { RecordFormat = format });
-            return await meta.TryChangeAsync(snapshot, snapshot.Catalog, [row], Token);
-        });
 }

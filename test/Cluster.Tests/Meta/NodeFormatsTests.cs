@@ -1,8 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Backups;
-using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Cluster.Tests.Meta;
@@ -12,12 +10,12 @@ public sealed class NodeFormatsTests
 {
     private const string Today =
         """{"name":"n1","incarnation":"00000000-0000-0000-0000-000000000001","region":"local","weight":1"""
-        + ""","state":"Active","http":null,"recordFormat":8}""";
+        + ""","state":"Active","http":null,"recordFormat":9}""";
 
-    /// <summary>As release 5468e57a writes it.</summary>
+    /// <summary>As release c5bed4e8 writes it.</summary>
     private const string Last =
         """{"name":"n2","incarnation":"00000000-0000-0000-0000-000000000002","region":"local","weight":1"""
-        + ""","state":"Active","http":null,"recordFormat":7}""";
+        + ""","state":"Active","http":null,"recordFormat":8}""";
 
     /// <summary>As release 1969709 writes it.</summary>
     private const string Earlier =
@@ -27,57 +25,16 @@ public sealed class NodeFormatsTests
     [Fact]
     public void What_is_new_is_written_once_all_nodes_know_it()
     {
-        Assert.True(View(Today).AllNodesKnow(NodeRow.CurrentRecordFormat));
-        Assert.False(View(Today, Earlier).AllNodesKnow(NodeRow.FormatOf020));
+        Assert.True(InUse(Today).AllNodesKnow(NodeRow.FormatOf040));
+        Assert.False(InUse(Today, Last).AllNodesKnow(NodeRow.FormatOf040));
+        Assert.False(InUse(Today, Earlier).AllNodesKnow(NodeRow.FormatOf040));
     }
 
     [Fact]
-    public void Terms_and_signatures_are_not_used_beside_the_last_release()
+    public void Nothing_new_is_written_while_a_node_that_votes_may_have_no_row()
     {
-        Assert.True(InUse(Today).LogsStampTerms);
-        Assert.False(InUse(Today, Last).LogsStampTerms);
-        Assert.Equal((true, false), (InUse(Today).SignsTransactions, InUse(Today, Last).SignsTransactions));
-        Assert.False(View(Today).LogsStampTerms); // a node that already votes may have no row yet
-    }
-
-    [Fact]
-    public void A_put_that_keeps_an_expiry_is_refused_beside_the_last_release()
-    {
-        var put = new KeyWrite("k"u8.ToArray(), WriteKind.Put, default, "", WriteCondition.None, TimeToLive: null);
-        var keeping = put with { KeepsExpiry = true };
-
-        Assert.Null(KeptExpiry.Check(keeping, InUse(Today)));
-        Assert.Null(KeptExpiry.Check(put, InUse(Today, Last)));
-        Assert.Equal(ErrorCode.Unavailable, KeptExpiry.Check(keeping, InUse(Today, Last))?.Code);
-        Assert.Equal(ErrorCode.Unavailable, KeptExpiry.Check(keeping, view: null)?.Code);
-    }
-
-    [Fact]
-    public void Ranges_move_once_all_nodes_know_it_but_for_those_that_are_lost()
-    {
-        Assert.True(View(Today).MayMove);
-        Assert.False(View(Today, Earlier).MayMove);
-        Assert.True(WithLost("n2").MayMove);
-    }
-
-    [Fact]
-    public void No_backup_or_restore_begins_beside_an_earlier_node()
-    {
-        BackupJobs.RequireRoom(View(Today), BackupJobKind.Restore);
-        Assert.Contains(
-            "node n2 runs an earlier version",
-            Assert
-                .Throws<GrainDbException>(() => BackupJobs.RequireRoom(View(Today, Earlier), BackupJobKind.Backup))
-                .Message,
-            StringComparison.Ordinal
-        );
-    }
-
-    [Fact]
-    public void A_lost_earlier_node_blocks_only_restores()
-    {
-        BackupJobs.RequireRoom(WithLost("n2"), BackupJobKind.Backup);
-        Assert.Throws<GrainDbException>(() => BackupJobs.RequireRoom(WithLost("n2"), BackupJobKind.Restore));
+        Assert.False(View(Today).AllNodesKnow(NodeRow.FormatOf040));
+        Assert.False(InUse().AllNodesKnow(NodeRow.FormatOf040));
     }
 
     [Fact]

@@ -118,22 +118,6 @@ public sealed class RangeStatusTests
         Assert.Equal([ReplicaState.Idle, ReplicaState.Idle, ReplicaState.Behind], StatesOf(said));
     }
 
-    [Fact]
-    public void Under_a_leader_of_the_last_release_a_follower_is_behind_if_it_lacks_records_and_its_state_is_old()
-    {
-        Assert.Equal(
-            [ReplicaState.Member, ReplicaState.Member, ReplicaState.Behind],
-            StatesOf(
-                At(60_000, Report("n1", 5, 42, null, leads: true)),
-                At(59_000, Report("n2", 5, 30, null)),
-                At(50_000, Report("n3", 5, 30, null))
-            )
-        );
-
-        static Said At(long milliseconds, Said said) =>
-            said.With(report => report with { Snapshot = Timestamp.FromParts(milliseconds, 0) });
-    }
-
     [Theory]
     [InlineData(null, ReplicaState.Idle, true)] // the node lacks it
     [InlineData(null, ReplicaState.Broken, false)] // nobody can fill it

@@ -235,7 +235,6 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
             cluster.Nodes.Service<SagaRows>(0),
             cluster.Nodes.Keys(0),
             cluster.Nodes.Service<SagaServiceRegistry>(0),
-            cluster.Nodes.Service<SagaPathGate>(0),
             builtIn,
             NullLogger<SagaDefinitions>.Instance
         );

@@ -78,7 +78,7 @@ public sealed class LeaderTransferTests
             ranges.Live,
             ranges.Health,
             sizes: null!,
-            new CopyRoom(ranges.Cache, ranges.Nodes, ranges.Time),
+            new CopyRoom(ranges.Nodes, ranges.Time),
             majorities: null!,
             ranges.Elections,
             ranges.Grains,

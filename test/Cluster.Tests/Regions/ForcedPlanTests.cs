@@ -51,7 +51,7 @@ public sealed class ForcedPlanTests
                     MetaRows.NodeKey(name),
                     new NodeRow(name, Guid.Empty, name[..2], 1, NodeState.Active, null)
                     {
-                        RecordFormat = NodeRow.FormatOf020,
+                        RecordFormat = NodeRow.CurrentRecordFormat,
                     }
                 )
             ),
@@ -259,18 +259,6 @@ public sealed class ForcedPlanTests
     }
 
     [Fact]
-    public void A_range_in_a_split_has_no_source_while_a_node_knows_no_earlier_copies()
-    {
-        Apply([
-            MetaChange.Put(
-                MetaRows.SplitKey(new(1)),
-                new SplitRow(new(1), new(new(9), "shop", [1], "us/"u8.ToArray(), 1, On("eu1")), 1)
-            ),
-        ]);
-        Assert.Empty(new ForcedPlan(View, Request).Readers);
-    }
-
-    [Fact]
     public async Task The_old_home_shares_no_transactions_until_it_has_a_new_view_and_has_acted_on_it()
     {
         var fence = FenceOfOldHome();
@@ -371,11 +359,6 @@ public sealed class ForcedPlanTests
     /// <returns>The reader of range 1.</returns>
     private ReplicaDescriptor Split(bool isDivided)
     {
-        Apply([
-            .. View.Nodes.Select(row =>
-                MetaChange.Put(MetaRows.NodeKey(row.Name), row with { RecordFormat = NodeRow.FormatOf030 })
-            ),
-        ]);
         var range = View.FindRange(new(1))!;
         var split = SplitRow.Plan(View, range, [1], range.Replicas, new Epoch(1), name => name != "ap1", Guid.NewGuid);
         Apply([

@@ -52,10 +52,6 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
     private readonly SagaClient _client = new(nodes.Cluster);
 
     [Fact]
-    public void A_cluster_of_todays_nodes_knows_both_forms_of_an_idempotency_key() =>
-        Assert.All(Enumerable.Range(0, 3), node => Assert.True(_cluster.Sagas(node).AllNodesKnowBothKeyForms));
-
-    [Fact]
     public async Task It_ends_completed_and_every_node_has_its_log()
     {
         Assert.Null((await _client.StartAsync(0, "whole", "four", """{"n":7}""")).Failure);

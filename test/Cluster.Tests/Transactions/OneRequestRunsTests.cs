@@ -174,52 +174,6 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         Assert.Equal("done", await GetAsync(Target));
     }
 
-    /// <summary>
-    /// In a rolling upgrade: the node that was asked coordinates the increment itself, and the leader knows the time
-    /// that is left.
-    /// </summary>
-    [Fact]
-    public async Task A_leader_of_an_earlier_version_commits_increments_that_keep_their_expiry()
-    {
-        var earlier = new EarlierLeader(_leader);
-        (_ranges.Leader(FakeRanges.Left).Behind, _ranges.Leader(FakeRanges.Left).Transacts) = (
-            earlier,
-            earlier.TransactAsync
-        );
-        Assert.Null(
-            (
-                await _leader.WriteAsync(
-                    new RangeWrite(
-                        [Put(Target, "41") with { TimeToLive = TimeSpan.FromHours(1) }],
-                        _leader.Descriptor.Generation
-                    )
-                )
-            ).Failure
-        );
-        var expiresAt = (await _leader.ReadAsync(new RangeRead(Target, Timestamp.Zero, _leader.Descriptor.Generation)))
-            .ExpiresAt!
-            .Value;
-
-        var result = await _runs.RunAsync(
-            new TransactRequest
-            {
-                Writes =
-                [
-                    new TransactWrite("wide", Put(Target, "") with { TimeToLive = TimeSpan.FromDays(1) }, Increment: 1),
-                ],
-            },
-            GrainDbCluster.Timeout,
-            TestContext.Current.CancellationToken
-        );
-
-        Assert.Null(result.Failure);
-        Assert.Equal(42, result.Increments[0]);
-        Assert.Equal("42", await GetAsync(Target));
-        var write = Assert.Single(earlier.Committed);
-        Assert.Equal(expiresAt, write.ExpiresAt);
-        Assert.InRange(write.TimeToLive!.Value, TimeSpan.Zero, TimeSpan.FromHours(1));
-    }
-
     /// <summary>The network takes the first attempt and says nothing; the next ones arrive.</summary>
     private void DelayFirstAttempt() =>
         _ranges.Leader(FakeRanges.Left).Transacts = request =>

@@ -57,7 +57,7 @@ public sealed class ScopedSearchTests : IDisposable
     [Fact]
     public async Task No_range_is_asked_for_an_id_that_a_client_can_compute()
     {
-        await UpgradeAsync();
+        await _ranges.Cache.RefreshAsync(Token);
         var random = new TransactionId(_ranges.Clock.Now(), 1);
         TransactionId[] madeUp =
         [
@@ -84,7 +84,7 @@ public sealed class ScopedSearchTests : IDisposable
     [InlineData("n1")]
     public async Task The_owner_gives_up_only_within_its_scopes_and_needs_no_other_range(string node)
     {
-        await UpgradeAsync();
+        await _ranges.Cache.RefreshAsync(Token);
 
         var found = await _search.FindLostAsync(Signed(Writer, node), Writer, Patience, Token);
 
@@ -95,7 +95,7 @@ public sealed class ScopedSearchTests : IDisposable
     [Fact]
     public async Task The_transaction_of_a_reader_is_given_up_without_a_range()
     {
-        await UpgradeAsync();
+        await _ranges.Cache.RefreshAsync(Token);
 
         var found = await _search.FindLostAsync(Signed(Reader), Reader, Patience, Token);
 
@@ -109,7 +109,7 @@ public sealed class ScopedSearchTests : IDisposable
     [InlineData(TransactionOwner.Internal)]
     public async Task Another_key_learns_of_a_commit_but_rules_none_out_and_gives_nothing_up(string owner)
     {
-        await UpgradeAsync();
+        await _ranges.Cache.RefreshAsync(Token);
         var id = Signed(owner);
         Assert.Null(await _search.FindLostAsync(id, Reader, Patience, Token));
         _ranges.Time.Advance(TransactionDeadline.Span + TimeSpan.FromSeconds(1));
@@ -120,16 +120,6 @@ public sealed class ScopedSearchTests : IDisposable
         var found = await _search.FindDecisionAsync(id, Reader, Patience, Token);
         Assert.Equal(TransactionStatus.Committed, found!.Status);
         Assert.Equal([$"find {FakeRanges.Left}"], _ranges.Searches.Distinct());
-    }
-
-    [Fact]
-    public async Task Beside_an_earlier_node_the_owner_of_a_marked_id_gives_up_with_the_calls_that_it_knows()
-    {
-        await _ranges.Cache.RefreshAsync(Token);
-        var id = TransactionOwner.Mark(new(_ranges.Clock.Now(), 1), Writer);
-
-        Assert.Equal(TransactionStatus.Aborted, (await _search.FindLostAsync(id, Writer, Patience, Token))!.Status);
-        Assert.Equal(["find", "fence"], _ranges.Searches.Distinct());
     }
 
     [Theory]
@@ -160,12 +150,6 @@ public sealed class ScopedSearchTests : IDisposable
             TransactionOwner.Sign(id, Guid.Empty, "n1", Writer),
             TransactionOwner.Sign(id, Guid.Empty, "n2", Writer)
         );
-    }
-
-    private async Task UpgradeAsync()
-    {
-        _ranges.Meta.Upgrade();
-        await _ranges.Cache.RefreshAsync(Token);
     }
 
     private TransactionId Signed(string owner, string node = TransactionOwner.AnyNode) =>

@@ -47,8 +47,6 @@ public sealed class MemoryGuardTests
             refusal.Detail,
             StringComparison.Ordinal
         );
-        _guard.HasOlderPeers = true;
-        Assert.Equal(ErrorCode.Overloaded, _guard.RefusalFrom(MemoryLevel.Full)!.Code);
     }
 
     [Fact]

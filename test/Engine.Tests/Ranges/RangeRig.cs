@@ -123,9 +123,6 @@ internal sealed class RangeRig
 
     public Failure? StartFailure { get; }
 
-    /// <summary>Whether all nodes can read the terms of idempotency keys.</summary>
-    public bool LogsStampTerms { get; set; } = true;
-
     public static RangeRig New(RangeCapacity? capacity = null, IdempotencyBounds? idempotency = null) =>
         new(
             new FaultyFileSystem(),
@@ -152,7 +149,6 @@ internal sealed class RangeRig
         )
         {
             Idempotency = _idempotency,
-            LogsStampTerms = () => LogsStampTerms,
         };
 
     /// <summary>Time passes, as ticks see it.</summary>

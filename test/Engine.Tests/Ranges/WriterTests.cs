@@ -75,13 +75,6 @@ public sealed class WriterTests
             Assert.Equal(Ada, StoredValue.ReadWriter(stored.Span));
             Assert.Equal(new VersionOrigin(id, prepared), StoredValue.ReadOrigin(stored.Span));
             Assert.Equal(write.Value.ToArray(), StoredValue.Read(stored).Value.ToArray());
-
-            // A restore gives this to a cluster with nodes that know no writers.
-            var plain = StoredValue.WithoutWriter(stored);
-            Assert.Equal(0UL, StoredValue.ReadWriter(plain.Span));
-            Assert.Equal(new VersionOrigin(id, prepared), StoredValue.ReadOrigin(plain.Span));
-            Assert.Equal(write.Value.ToArray(), StoredValue.Read(plain).Value.ToArray());
-            Assert.Equal(plain, StoredValue.WithoutWriter(plain));
         }
     }
 

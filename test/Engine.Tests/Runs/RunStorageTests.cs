@@ -29,24 +29,20 @@ public sealed class RunStorageTests
     }
 
     [Theory]
-    [InlineData(false, false, MemoryLevel.Ample)]
-    [InlineData(true, false, MemoryLevel.Exhausted)]
-    [InlineData(false, true, MemoryLevel.Exhausted)]
-    public void A_node_is_full_only_if_it_cannot_flush(bool hasOlderPeers, bool isDiskFull, MemoryLevel level)
+    [InlineData(false, MemoryLevel.Ample)]
+    [InlineData(true, MemoryLevel.Exhausted)]
+    public void A_node_is_full_only_if_it_cannot_flush(bool isDiskFull, MemoryLevel level)
     {
         var replica = new DiskReplica(new(), budget: 50_000);
         var memory = replica.Replica.Options.Memory;
         Put(replica, 1, keys: 500);
         Assert.Equal((MemoryLevel.Tight, true), (memory.Level, memory.IsFlushBehind));
-        (memory.HasOlderPeers, replica.Disk.CapacityBytes) = (
-            hasOlderPeers,
-            isDiskFull ? replica.Disk.UsedBytes : long.MaxValue
-        );
+        replica.Disk.CapacityBytes = isDiskFull ? replica.Disk.UsedBytes : long.MaxValue;
 
         replica.Storage.Relieve();
 
         Assert.Equal((level, level == MemoryLevel.Ample), (memory.Level, replica.RunPaths is not []));
-        (memory.HasOlderPeers, replica.Disk.CapacityBytes) = (false, long.MaxValue);
+        replica.Disk.CapacityBytes = long.MaxValue;
         replica.Storage.Relieve();
         Assert.Equal((MemoryLevel.Ample, 500), (memory.Level, replica.Content().Count));
     }

@@ -167,20 +167,8 @@ public sealed class IdempotencyRoomTests
     }
 
     [Fact]
-    public void A_range_that_has_logged_terms_goes_on_under_a_leader_that_has_not_read_the_catalog()
+    public void The_figures_count_the_records()
     {
-        Put(NewStamp());
-        _rig.Range.LogsStampTerms = false;
-
-        Fill(() => Put(NewStamp()).Failure);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_figures_count_the_records(bool logsTerms)
-    {
-        _rig.Range.LogsStampTerms = logsTerms;
         var first = Put(NewStamp()).Version;
         for (var i = 1; i < 10; i++)
             Put(NewStamp());
@@ -200,21 +188,6 @@ public sealed class IdempotencyRoomTests
     [InlineData(65_536, 256)]
     public void The_default_room_follows_the_heap(long heapMegabytes, long roomMegabytes) =>
         Assert.Equal(roomMegabytes << 20, IdempotencyBounds.ForHeap(heapMegabytes << 20).RoomBytes);
-
-    [Fact]
-    public void Before_all_nodes_are_upgraded_a_checkpoint_has_only_what_they_read_and_its_keys_count_afterwards()
-    {
-        _rig.Range.LogsStampTerms = false;
-        var stamp = NewStamp();
-        Put(stamp);
-        var sections = _rig.Range.Replica.Transactions.Capture().Blocks(1000).Select(block => block[1]);
-        Assert.Equal([4], sections);
-
-        _rig.Range.LogsStampTerms = true;
-        Fill(() => Put(NewStamp()).Failure);
-
-        Assert.True(Put(stamp).IsRepeated);
-    }
 
     [Fact]
     public void A_split_gives_each_record_to_the_part_with_its_lowest_key()

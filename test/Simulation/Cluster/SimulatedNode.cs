@@ -245,7 +245,6 @@ internal sealed class SimulatedNode
             )
             {
                 Idempotency = _cluster.Profile.Idempotency.Bounds,
-                LogsStampTerms = () => _cluster.World.Elapsed >= _cluster.Profile.Idempotency.UpgradedAfter,
             }
         );
         _leaders.Add(leader);

@@ -47,7 +47,7 @@ internal sealed class ControlNode
         _handover = new(Calls, Replicas, _elections, supervisors, Options, Time);
         Campaign = new(Calls, Replicas, Catalog, splitCatalog, _observer, Timestamps, Options, Time);
 
-        var (requests, room) = (new MetaRequests(Catalog, Time), new CopyRoom(Catalog, Calls, Time));
+        var (requests, room) = (new MetaRequests(Catalog, Time), new CopyRoom(Calls, Time));
         var (majorities, made) = (
             new MajorityCheck(Catalog, Calls, Finder, _elections, Options, Time),
             new KeyspaceReplicas(Calls, Time)

@@ -54,13 +54,6 @@ internal sealed class NodeRanges(SimulatedCluster cluster, SimulatedProcess proc
             timeout
         );
 
-    public ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => throw new NotSupportedException("reads tell when a key expires");
-
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         RangeScan request,

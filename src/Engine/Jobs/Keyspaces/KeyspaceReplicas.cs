@@ -131,7 +131,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
         var areEnough = map.Ranges.All(range =>
             snapshot.FindMove(range.Id) is null && range.Nodes.Count(retired.Contains) * 2 >= range.Replicas.Length
         );
-        if (retired.Count == calls.Count || !areEnough || !snapshot.AvoidsSilentNodes)
+        if (retired.Count == calls.Count || !areEnough)
             await Task.WhenAll(calls.Values).WaitAsync(cancellationToken);
         else if (map.Keyspace.Family == KeyspaceFamily.Strong)
             await Task.WhenAll(retired.Select(name => nodes.FreezeReplicasAsync(name, [.. ranges[name]])))

@@ -63,8 +63,6 @@ internal sealed class Balancer(
             yield break;
         }
 
-        if (!snapshot.MayMove)
-            yield break;
         if (rules.IsDue(snapshot))
             yield return Step("rules", rules.GoOnAsync);
         if (PartitionMoves.IsDue(snapshot))

@@ -25,9 +25,7 @@ internal sealed class RangeSizes(ICatalog meta, INodes nodes, ReplicationOptions
     /// </returns>
     public async Task<Func<RangeId, RangeSize>> AskAsync(CancellationToken cancellationToken)
     {
-        var answers = await Task.WhenAll(
-            nodes.Health.Up.Where(Measures).Select(name => AskAsync(name, cancellationToken))
-        );
+        var answers = await Task.WhenAll(nodes.Health.Up.Select(name => AskAsync(name, cancellationToken)));
         var replicas = answers.SelectMany(sizes => sizes).ToLookup(size => size.Replica);
         return range =>
             meta.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null)
@@ -41,8 +39,6 @@ internal sealed class RangeSizes(ICatalog meta, INodes nodes, ReplicationOptions
     /// </summary>
     public double ForecastSeconds(IEnumerable<long?> bytes) =>
         Math.Ceiling(bytes.Sum(each => SecondsPerMove + ((double)(each ?? 0) / options.MaxSnapshotBytesPerSecond)));
-
-    private bool Measures(string name) => meta.Current?.FindNode(name) is { RecordFormat: >= NodeRow.FormatOf020 };
 
     private async Task<ReplicaSize[]> AskAsync(string name, CancellationToken cancellationToken) =>
         await nodes

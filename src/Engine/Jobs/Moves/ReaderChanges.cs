@@ -73,11 +73,7 @@ internal sealed class ReaderChanges(
             leader is { HasLease: true, HasSettledVoters: true }
             && snapshot.FindSplit(range.Id) is null
             && snapshot.FindSplitInto(range.Id) is null;
-        return
-            !step.IsEmpty
-            && isSettled
-            && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters)
-            && snapshot.AllNodesKnow(NodeRow.FormatOf020)
+        return !step.IsEmpty && isSettled && range.Replicas.ToHashSet().SetEquals(leader.Configuration.Voters)
             ? step
             : null;
     }

@@ -31,7 +31,7 @@ internal sealed class StrayReplicas(
 
     public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
     {
-        if (!snapshot.MayMove || snapshot.FindNode(nodes.Self) is null or { State: NodeState.Removed })
+        if (snapshot.FindNode(nodes.Self) is null or { State: NodeState.Removed })
             yield break;
         var strays = Find(snapshot);
         foreach (var gone in _seen.Keys.Except(strays.Select(stray => stray.Replica.Id)).ToList())

@@ -230,13 +230,6 @@ internal sealed class RangeRecovery(
             throw Failed(ErrorCode.NodeNotFound, $"there is no node '{unknown}'");
         if (request.Keyspace is { } keyspace && snapshot.FindKeyspace(keyspace) is null)
             throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
-        if (
-            snapshot.Members.FirstOrDefault(node =>
-                node.RecordFormat < NodeRow.FormatOf030 && !request.LostNodes.Contains(node.Name)
-            ) is
-            { } old
-        )
-            throw Failed(ErrorCode.Unavailable, $"node {old.Name} runs a release without recovery; upgrade it first");
 
         if (
             snapshot

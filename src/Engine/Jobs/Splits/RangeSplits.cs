@@ -130,11 +130,6 @@ internal sealed class RangeSplits(
             );
         if (!range.Contains(key) || key.AsSpan().SequenceEqual(range.Start))
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");
-        if (!snapshot.AllNodesKnow(NodeRow.FormatOf020))
-            throw Failed(
-                ErrorCode.Unavailable,
-                "a node runs an earlier version, which does not know ranges that were split; upgrade it first"
-            );
         if (snapshot.FindSplit(range.Id) is not null || snapshot.FindSplitInto(range.Id) is not null)
             throw Failed(ErrorCode.Unavailable, $"range {range.Id} has just been split; try again in a moment");
         if (snapshot.FindMove(range.Id) is { IsReached: false } || !leader.HasSettledVoters)

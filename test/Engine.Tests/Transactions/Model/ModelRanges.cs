@@ -56,13 +56,6 @@ internal sealed class ModelRanges(ModelCluster cluster, SimulatedProcess process
             )
         );
 
-    public ValueTask<HistoryResult> HistoryAsync(
-        string keyspace,
-        ReadOnlyMemory<byte> key,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    ) => throw new NotSupportedException("reads tell when a key expires");
-
     public async ValueTask<ScanResult> ScanAsync(
         string keyspace,
         RangeScan request,
