@@ -224,6 +224,8 @@ public static class GrainDbApi
                     services.GetRequiredService<Operations>(),
                     new LeasesApi(leases, services.GetRequiredService<ApiOptions>())
                 );
+        if (services.GetService<ILeaseDirectory>() is { } directory)
+            new LeaseDirectoryApi(directory).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IRegions>() is { } regions)
             new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)

@@ -28,6 +28,7 @@ internal static class NodeServices
         typeof(ITransactionStore),
         typeof(ISagaStore),
         typeof(ILeaseStore),
+        typeof(ILeaseDirectory),
         typeof(IOrderStore),
         typeof(IChangeFeed),
         typeof(IKeyspaceCatalog),

@@ -111,6 +111,7 @@ public static class Verbs
             {
                 new GrantLeaseVerb(),
                 new RenewLeaseVerb(),
+                new ListLeasesVerb(),
                 new ShowLeaseVerb(),
                 new EndLeaseVerb(),
             },

@@ -9,7 +9,11 @@ namespace GrainDb.Client;
 /// itself.
 /// </param>
 /// <param name="ExpiresAt">When the key disappears; null for never.</param>
-public sealed record Entry<T>(Key Key, T Value, string Version, DateTimeOffset? ExpiresAt);
+public sealed record Entry<T>(Key Key, T Value, string Version, DateTimeOffset? ExpiresAt)
+{
+    /// <summary>The digest of the lease with which the value was put; null for none. It is no id.</summary>
+    public string? LeaseDigest { get; init; }
+}
 
 /// <summary>One of the versions that a key had.</summary>
 /// <typeparam name="T">Type of the value.</typeparam>
@@ -24,7 +28,11 @@ public sealed record HistoricVersion<T>(
     bool IsDeleted,
     T? Value,
     DateTimeOffset? ExpiresAt
-);
+)
+{
+    /// <inheritdoc cref="Entry{T}.LeaseDigest"/>
+    public string? LeaseDigest { get; init; }
+}
 
 /// <summary>A change of a key.</summary>
 /// <typeparam name="T">Type of the value.</typeparam>
@@ -50,4 +58,7 @@ public sealed record Change<T>(
     /// is the moment of the expiry.
     /// </summary>
     public bool IsExpired { get; init; }
+
+    /// <inheritdoc cref="Entry{T}.LeaseDigest"/>
+    public string? LeaseDigest { get; init; }
 }

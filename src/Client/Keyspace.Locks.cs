@@ -130,5 +130,8 @@ public sealed partial class Keyspace<T>
     private Entry<T>? ReadLeader(Entry<Blob>? stored) =>
         stored is null
             ? null
-            : new(stored.Key, Format.Read(stored.Key, stored.Value), stored.Version, stored.ExpiresAt);
+            : new(stored.Key, Format.Read(stored.Key, stored.Value), stored.Version, stored.ExpiresAt)
+            {
+                LeaseDigest = stored.LeaseDigest,
+            };
 }

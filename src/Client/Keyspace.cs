@@ -187,7 +187,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             )
             {
                 var version = answer.Require().Version;
-                return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt);
+                return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt)
+                {
+                    LeaseDigest = answer.LeaseDigest,
+                };
             }
 
             ClientInstruments.CountRetry("update", Name, lost);
@@ -281,7 +284,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                     row.Deleted,
                     row.Deleted ? default : Format.ReadAsReleased(key, row.ReadValue()),
                     row.ExpiresAt
-                );
+                )
+                {
+                    LeaseDigest = row.LeaseDigest,
+                };
             cursor = page.Cursor;
         } while (cursor is not null);
     }
@@ -355,7 +361,10 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             throw new InvalidOperationException(
                 $"{Name} is an eventual keyspace, and the key {key.Quoted} has several values."
             );
-        return new(key, Format.Read(key, new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt);
+        return new(key, Format.Read(key, new Blob(answer.Body, answer.MediaType)), answer.Version, answer.ExpiresAt)
+        {
+            LeaseDigest = answer.LeaseDigest,
+        };
     }
 
     private async Task<string?> PutAsync(

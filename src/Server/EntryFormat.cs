@@ -55,12 +55,20 @@ internal sealed class EntryFormat<T>(string mediaType, Func<T, byte[]> encode, F
     }
 
     public LocalEntry<T>? Read(string key, ReadResult result) =>
-        result.Found ? new(key, Decode(key, result.Value), result.Version, result.ExpiresAt.GetValueOrDefault()) : null;
+        result.Found
+            ? new(
+                key,
+                Decode(key, result.Value),
+                result.Version,
+                result.ExpiresAt.GetValueOrDefault(),
+                result.LeaseDigest
+            )
+            : null;
 
     public LocalEntry<T> Read(ScanItem row)
     {
         var key = KeyText.Decode(row.Key);
-        return new(key, Decode(key, row.Value), row.Version, row.ExpiresAt);
+        return new(key, Decode(key, row.Value), row.Version, row.ExpiresAt, row.LeaseDigest);
     }
 
     /// <summary>Only for the released methods, which throw <see cref="JsonException"/> instead.</summary>

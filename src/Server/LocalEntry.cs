@@ -6,9 +6,9 @@ namespace GrainDb.Server;
 /// <typeparam name="T">Type of the value.</typeparam>
 public sealed class LocalEntry<T>
 {
-    internal LocalEntry(string key, T value, Timestamp version, Timestamp expiresAt)
+    internal LocalEntry(string key, T value, Timestamp version, Timestamp expiresAt, string? leaseDigest)
     {
-        (Key, Value, Version) = (key, value, version);
+        (Key, Value, Version, LeaseDigest) = (key, value, version, leaseDigest);
         ExpiresAt = expiresAt.IsZero ? null : expiresAt.ToTime();
     }
 
@@ -29,4 +29,7 @@ public sealed class LocalEntry<T>
     /// counts from the commit.
     /// </summary>
     public DateTimeOffset? ExpiresAt { get; }
+
+    /// <summary>The digest of the lease with which the value was put; null for none. It is no id.</summary>
+    public string? LeaseDigest { get; }
 }

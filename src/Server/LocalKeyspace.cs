@@ -125,7 +125,7 @@ public sealed partial class LocalKeyspace<T>
                     found?.ExpiresAt is { } kept ? Timestamp.FromTime(kept)
                     : write.TimeToLive is { } time ? version.Add(time)
                     : Timestamp.Zero;
-                return new(key, value, version, expiresAt);
+                return new(key, value, version, expiresAt, result.LeaseDigest);
             }
 
             await Task.Delay(Backoff.After(round), cancellationToken);

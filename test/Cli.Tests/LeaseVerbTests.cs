@@ -38,6 +38,59 @@ public sealed class LeaseVerbTests(ClusterFixture fixture) : IDisposable
     }
 
     [Fact]
+    public async Task An_operator_finds_the_lease_of_a_key_and_ends_it_by_its_digest()
+    {
+        var id = Assert.Single((await _user.SucceedsAsync("lease", "grant", "--ttl", "1h")).Lines);
+        await _user.SucceedsAsync("put", "found/a", "1", "--lease", id);
+
+        var digest = Assert.Single((await _user.SucceedsAsync("get", "found/a", "--json")).Members("leaseDigest"));
+        var listed = await _user.SucceedsAsync("lease", "list");
+
+        Assert.Equal([digest], (await _user.SucceedsAsync("history", "found/a", "--json")).Members("leaseDigest"));
+        Assert.Matches($"(?m)^{digest} +1h +[0-9]+[a-z]+ +default +found/a$", listed.Text);
+        Assert.DoesNotContain(id, listed.Text, StringComparison.Ordinal);
+        Assert.Contains("found/a", (await _user.SucceedsAsync("lease", "show", digest)).Text, StringComparison.Ordinal);
+        await _user.FailsAsync(2, "no id of a lease", "lease", "renew", digest);
+        await _user.SucceedsAsync("lease", "end", digest);
+        Assert.Null(await _keys.GetAsync("found/a", Ending));
+        await _user.FailsAsync(1, "has ended", "lease", "show", digest);
+    }
+
+    [Fact]
+    public async Task No_verb_makes_a_leased_key_permanent_without_a_word()
+    {
+        await using var lease = await fixture.Client.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
+        await _user.SucceedsAsync("put", "copied/leased", "1", "--lease", lease.Id);
+        await _user.SucceedsAsync("put", "copied/plain", "1");
+
+        var exported = await _user.SucceedsAsync("export", "--prefix", "copied/");
+        var scanned = await _user.SucceedsAsync("scan", "copied/", "--json");
+        var imported = await _user.Piping(scanned.Text).SucceedsAsync("import", "-", "--add-prefix", "again/");
+        var kept = await _user.SucceedsAsync("put", "copied/leased", "2", "--ttl", "keep");
+
+        Assert.Equal(["copied/plain"], exported.Members("key"));
+        Assert.Contains("Left out 1 key with a lease", exported.Errors, StringComparison.Ordinal);
+        Assert.Contains("Imported 1 row. Skipped 1 row with a lease.", imported.Text, StringComparison.Ordinal);
+        Assert.Contains("belongs to lease", kept.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_client_shows_the_digest_in_an_update_a_read_and_a_change()
+    {
+        await using var lease = await fixture.Client.GrantLeaseAsync(TimeSpan.FromHours(1), Ending);
+        var from = await _keys.PutAsync("digest/a", new Blob("0"u8.ToArray(), "text/plain"), cancellationToken: Ending);
+
+        var updated = await _keys.With(lease).UpdateAsync("digest/a", found => found!.Value, cancellationToken: Ending);
+
+        Assert.NotNull(updated.LeaseDigest);
+        Assert.Equal(updated.LeaseDigest, (await _keys.GetAsync("digest/a", Ending))!.LeaseDigest);
+        Assert.Equal(
+            updated.LeaseDigest,
+            (await _keys.WatchAsync("digest/", from, Ending).FirstAsync(Ending)).LeaseDigest
+        );
+    }
+
+    [Fact]
     public async Task Wrong_input_is_refused_and_stores_nothing()
     {
         var id = Assert.Single((await _user.SucceedsAsync("lease", "grant", "--ttl", "1h")).Lines);

@@ -26,12 +26,17 @@ public sealed class LocalLockTests(UserSilo silo) : IClassFixture<UserSilo>
         await leased.PutAsync("leased/put", "1", cancellationToken: Token);
         await leased.TryAddAsync("leased/added", "1", cancellationToken: Token);
         await leased.TryUpdateAsync("leased/updated", "2", version, cancellationToken: Token);
-        await leased.UpdateAsync("leased/changed", _ => "1", cancellationToken: Token);
+        var changed = await leased.UpdateAsync("leased/changed", _ => "1", cancellationToken: Token);
         await leased.PutManyAsync([("leased/many", "1")], cancellationToken: Token);
         await Assert.ThrowsAsync<InvalidOperationException>(() =>
             silo.Db.TransactAsync(txn => txn.PutAsync(leased, "leased/txn", "1"), cancellationToken: Token)
         );
         Assert.Equal(5, await _keys.ScanAsync("leased/", Token).CountAsync(Token));
+        Assert.NotNull(changed.LeaseDigest);
+        Assert.Equal(changed.LeaseDigest, (await _keys.GetAsync("leased/put", Token))!.LeaseDigest);
+        Assert.True(
+            await _keys.ScanAsync("leased/", Token).AllAsync(row => row.LeaseDigest == changed.LeaseDigest, Token)
+        );
 
         await lease.DisposeAsync();
 

@@ -24,6 +24,7 @@ internal static class ChangeJson
         if (change.Deleted)
             return;
         JsonValues.WriteExpiry(writer, change.ExpiresAt);
+        JsonValues.WriteLease(writer, change.LeaseDigest);
         writer.WriteString("contentType"u8, MediaType.ToServe(change.ContentType));
         JsonValues.WriteValue(writer, change.ContentType, change.Value.Span, request.IsExact);
     }

@@ -36,4 +36,7 @@ public sealed record WatchRow(
 {
     [Description("true: a delete because the version prev expired. Its own version is that time. Otherwise absent.")]
     public bool? Expired { get; init; }
+
+    [Description("The digest of the lease with which it was put; absent for none.")]
+    public string? LeaseDigest { get; init; }
 }

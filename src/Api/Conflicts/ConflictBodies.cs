@@ -124,4 +124,7 @@ public sealed record LoserRow(
 
     [Description("true: that transaction was prepared here, and its outcome is not known. Absent otherwise.")]
     public bool? Undecided { get; init; }
+
+    [Description("The digest of the lease of a put that a failover lost. Do not repeat such a put without a lease.")]
+    public string? LeaseDigest { get; init; }
 }

@@ -73,6 +73,7 @@ internal static class LostWriteAnswers
             json.WriteString("transaction"u8, write.Transaction.ToString());
         if (write.IsUndecided)
             json.WriteBoolean("undecided"u8, true);
+        JsonValues.WriteLease(json, write.LeaseDigest);
         if (!write.Deleted)
         {
             json.WriteString("contentType"u8, MediaType.ToServe(write.ContentType));

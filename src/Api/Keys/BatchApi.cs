@@ -182,6 +182,7 @@ internal sealed class BatchApi(
             writer.WriteNumber("status"u8, StatusCodes.Status200OK);
             writer.WriteString("version"u8, read.Version.ToString());
             JsonValues.WriteExpiry(writer, read.ExpiresAt.GetValueOrDefault());
+            JsonValues.WriteLease(writer, read.LeaseDigest);
             writer.WriteString("contentType"u8, MediaType.ToServe(read.ContentType));
             JsonValues.WriteValue(writer, read.ContentType, read.Value.Span, exact);
         }

@@ -81,6 +81,7 @@ internal sealed class HistoryApi(IKeyValueStore store, IApiKeyStore? keys = null
         }
 
         JsonValues.WriteExpiry(writer, item.ExpiresAt);
+        JsonValues.WriteLease(writer, item.LeaseDigest);
         if (item.Writer != 0)
             WriteWriter(writer, item.Writer.ToString("x16", CultureInfo.InvariantCulture), caller);
         writer.WriteEndObject();

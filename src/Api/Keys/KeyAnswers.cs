@@ -35,6 +35,8 @@ internal static class KeyAnswers
 
         if (result.ExpiresAt is { IsZero: false } expiresAt)
             response.Headers[KeyHeaders.ExpiresAt] = Rfc3339.Format(expiresAt);
+        if (result.LeaseDigest is { } lease)
+            response.Headers[KeyHeaders.LeaseDigest] = lease;
         if (precondition is not null && precondition.IsNotModified(result.Version))
         {
             response.StatusCode = StatusCodes.Status304NotModified;

@@ -29,6 +29,9 @@ public sealed record ScanRow(
 {
     [Description("When it expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
+
+    [Description("The digest of the lease with which it was put; absent for none, and with keysOnly.")]
+    public string? LeaseDigest { get; init; }
 }
 
 /// <summary>The retained versions of a key, newest first.</summary>
@@ -52,6 +55,9 @@ public sealed record HistoryRow(
 {
     [Description("The API key that wrote it; absent if the request had none.")]
     public VersionWriter? Writer { get; init; }
+
+    [Description("The digest of the lease with which it was put; absent for none.")]
+    public string? LeaseDigest { get; init; }
 }
 
 /// <summary>The API key that wrote a version.</summary>
@@ -116,4 +122,7 @@ public sealed record BatchResultRow(
 
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
+
+    [Description("Of a read: the digest of the lease with which it was put; absent for none.")]
+    public string? LeaseDigest { get; init; }
 }

@@ -17,6 +17,7 @@ internal static class KeyHeaders
     public const string Cursor = "GrainDb-Cursor";
     public const string ExpiresAt = "GrainDb-Expires-At";
     public const string Existed = "GrainDb-Existed";
+    public const string LeaseDigest = "GrainDb-Lease-Digest";
 
     /// <summary>Tells whether a DELETE found its key.</summary>
     public static void SetExisted(IHeaderDictionary headers, bool existed) =>
@@ -24,6 +25,8 @@ internal static class KeyHeaders
 
     public static void SetWritten(IHeaderDictionary headers, WriteResult result, Timestamp session)
     {
+        if (result.LeaseDigest is { } lease)
+            headers[LeaseDigest] = lease;
         headers[CommitTimestamp] = result.Version.ToString();
         IdempotencyKey.SetReplay(headers, result.IsRepeated);
         if (result.Replicas.Count > 0)

@@ -160,6 +160,7 @@ internal static class KeyRouteDocs
             .WithHeader("If-Match", "Versions in quotes, or *. The answer is 412 if none of them is the key's version.")
             .WithAnswer(StatusCodes.Status304NotModified, "If-None-Match has the key's version.")
             .WithResponseHeader(KeyHeaders.ExpiresAt, ExpiresAtText)
+            .WithResponseHeader(KeyHeaders.LeaseDigest, "The digest of the key's lease; absent for none.")
             .WithResponseHeader("ETag", "The version in quotes.");
 
     public static IEndpointConventionBuilder WithWriteConditions(this IEndpointConventionBuilder builder) =>

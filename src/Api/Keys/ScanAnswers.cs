@@ -26,6 +26,7 @@ internal static class ScanAnswers
         if (!item.Version.IsZero)
             JsonValues.WriteTimestamp(writer, "version"u8, item.Version);
         JsonValues.WriteExpiry(writer, item.ExpiresAt);
+        JsonValues.WriteLease(writer, item.LeaseDigest);
         if (!keysOnly)
             writer.WriteString("contentType"u8, MediaType.ToServe(item.ContentType));
         writer.WriteEndObject();

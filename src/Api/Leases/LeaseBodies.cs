@@ -25,6 +25,27 @@ public sealed record LeaseDetails(
     [property: Description("Its keys within the scopes of your API key.")] IReadOnlyList<LeaseKeyView> Keys
 );
 
+/// <summary>A living lease, without its id.</summary>
+public sealed record ListedLeaseView(
+    [property: Description("Its name for operators. Reads of its keys show it too.")] string Digest,
+    [property: Description("How long the lease lives after each renewal.")] string Ttl,
+    [property: Description("When it is overdue without another renewal, RFC 3339. An outage postpones its end.")]
+        string ExpiresAt,
+    [property: Description("The time until expiresAt, like 8250ms; 0s if that has passed.")] string Remaining,
+    IReadOnlyList<LeaseKeyView> Keys,
+    [property: Description("Why the keys may be too few or too many; absent if they are exact.")] string? KeysUncertain
+);
+
+/// <summary>A page of living leases.</summary>
+public sealed record LeaseList(
+    IReadOnlyList<ListedLeaseView> Leases,
+    [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
+    [property: Description("Keyspaces of leases that did not answer. Their leases are missing.")]
+        IReadOnlyList<string> Unavailable,
+    [property: Description("Keyspaces that may still have keys whose lease a restore, failover or recovery has lost.")]
+        IReadOnlyList<string> Sweeping
+);
+
 /// <summary>A key that belongs to a lease.</summary>
 public sealed record LeaseKeyView(
     string Keyspace,
@@ -42,4 +63,5 @@ public sealed record LeaseKeyView(
 [JsonSerializable(typeof(LeaseBody))]
 [JsonSerializable(typeof(LeaseView))]
 [JsonSerializable(typeof(LeaseDetails))]
+[JsonSerializable(typeof(LeaseList))]
 internal sealed partial class LeaseJson : JsonSerializerContext;

@@ -90,7 +90,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
             context.RequestAborted
         );
 
-    private static LeaseKeyView ViewOf(LeasedKey key) =>
+    public static LeaseKeyView ViewOf(LeasedKey key) =>
         Utf8.IsValid(key.Key.Span)
             ? new(key.Keyspace, Encoding.UTF8.GetString(key.Key.Span), Key64: null)
             : new(key.Keyspace, Key: null, Base64Url.EncodeToString(key.Key.Span));

@@ -80,6 +80,12 @@ internal static class JsonValues
             writer.WriteString("expiresAt"u8, Rfc3339.Format(expiresAt));
     }
 
+    public static void WriteLease(Utf8JsonWriter writer, string? digest)
+    {
+        if (digest is not null)
+            writer.WriteString("leaseDigest"u8, digest);
+    }
+
     /// <summary>Writes bytes as JSON, if they are a JSON document.</summary>
     /// <returns>False if they are not, or are nested too deep. Nothing is written then.</returns>
     public static bool TryWriteDocument(Utf8JsonWriter writer, ReadOnlySpan<byte> value)

@@ -107,6 +107,7 @@ internal static class TransactAnswers
             writer.Json.WriteBoolean("found"u8, value: true);
             writer.Json.WriteString("version"u8, item.Version.ToString());
             JsonValues.WriteExpiry(writer.Json, item.ExpiresAt);
+            JsonValues.WriteLease(writer.Json, item.LeaseDigest);
             writer.Json.WriteString("contentType"u8, MediaType.ToServe(item.ContentType));
             JsonValues.WriteValue(writer.Json, item.ContentType, item.Value.Span, exact);
         }

@@ -52,4 +52,7 @@ public sealed record TransactResultRow(
 
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
+
+    [Description("Of a read: the digest of the lease with which it was put; absent for none.")]
+    public string? LeaseDigest { get; init; }
 }

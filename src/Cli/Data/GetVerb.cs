@@ -64,7 +64,7 @@ internal sealed class GetVerb : KeyspaceVerb
                 .Read(WireJson.Default.SiblingsDocument)
                 .Siblings.ConvertAll(sibling => new Row(key, sibling.ReadValue(), sibling.ExpiresAt, sibling.Version));
         return keyspace.ReadEntry(key, answer) is { } entry
-            ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version)]
+            ? [new Row(key, entry.Value, entry.ExpiresAt, entry.Version) { LeaseDigest = entry.LeaseDigest }]
             : [];
     }
 

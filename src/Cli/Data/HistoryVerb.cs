@@ -41,11 +41,12 @@ internal sealed class HistoryVerb : KeyspaceVerb
             {
                 IsDeleted = old.IsDeleted,
                 Time = old.Time,
+                LeaseDigest = old.LeaseDigest,
             };
             if (context.Output.IsJson)
                 row.PrintJson(context.Output);
             else
-                table.Add(old.Version, Shown.Time(old.Time), Shown.Time(old.ExpiresAt), row.ShownValue);
+                table.Add(old.Version, Shown.Time(old.Time), row.ShownExpiry, row.ShownValue);
         }
 
         return isFound ? ExitCode.Success : throw No(context, key, "has no stored version");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Data;
 
@@ -69,6 +70,8 @@ internal sealed class PutVerb : KeyspaceVerb
         var value = await ReadValueAsync(context, cancellationToken);
         var keyspace = lease is null ? Keyspace(context) : Keyspace(context).WithLease(LeaseIds.Check(lease));
         var level = await context.ReadLevelAsync(_level, keyspace.Name, cancellationToken);
+        if (ttl == Ttl.Keep)
+            await WarnOfLeaseAsync(context, keyspace.Name, key, cancellationToken);
         string? version = null;
         if (ifAbsent)
             version = await keyspace.TryAddAsync(key, value, ttl, cancellationToken)
@@ -85,6 +88,22 @@ internal sealed class PutVerb : KeyspaceVerb
             version = await keyspace.PutAsync(key, value, ttl, cancellationToken);
         context.Output.Result(new { version }, version ?? "Stored.");
         return ExitCode.Success;
+    }
+
+    /// <summary>Who asks to keep the expiry expects that the key still ends. The put reports any failure.</summary>
+    private static async Task WarnOfLeaseAsync(
+        VerbContext context,
+        string keyspace,
+        Key key,
+        CancellationToken cancellationToken
+    )
+    {
+        var read = Call.Harmless(HttpMethod.Get, key.PathBelow("/v1/kv", keyspace));
+        if ((await context.Connection.SendAsync(read, cancellationToken)).LeaseDigest is { } lease)
+            context.Output.Note(
+                $"Warning: the key belongs to lease {lease}. A put without --lease takes it out, "
+                    + "so that it stays when the lease ends."
+            );
     }
 
     private async Task<Blob> ReadValueAsync(VerbContext context, CancellationToken cancellationToken)

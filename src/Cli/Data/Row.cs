@@ -23,6 +23,11 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
     /// <summary>In a watch: where to continue.</summary>
     public string? Cursor { get; init; }
 
+    /// <summary>The digest of the lease with which the value was put; null for none.</summary>
+    public string? LeaseDigest { get; init; }
+
+    public string ShownExpiry => LeaseDigest is null ? Shown.Time(ExpiresAt) : "with its lease";
+
     public string ShownValue =>
         Value is { } value ? Shown.Value(value.Bytes)
         : IsExpired ? "(expired)"
@@ -48,6 +53,8 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
                 json.WriteBoolean("expired", value: true);
             if (ExpiresAt is not null)
                 json.WriteString("expiresAt", Shown.Time(ExpiresAt));
+            if (LeaseDigest is not null)
+                json.WriteString("leaseDigest", LeaseDigest);
             if (Version is not null)
                 json.WriteString("version", Version);
             if (Time is not null)

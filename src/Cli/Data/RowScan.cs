@@ -47,7 +47,10 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
                     KeysOnly ? default(Blob?) : row.ReadValue(),
                     row.ExpiresAt,
                     row.Version
-                );
+                )
+                {
+                    LeaseDigest = row.LeaseDigest,
+                };
         } while (cursor is not null);
     }
 }

@@ -50,7 +50,7 @@ internal sealed class ScanVerb : KeyspaceVerb
             else if (scan.KeysOnly)
                 context.Output.Line(Shown.Key(row.Key.Bytes));
             else
-                table.Add(Shown.Key(row.Key.Bytes), row.Version!, Shown.Time(row.ExpiresAt), row.ShownValue);
+                table.Add(Shown.Key(row.Key.Bytes), row.Version!, row.ShownExpiry, row.ShownValue);
         }
 
         return ExitCode.Success;

@@ -50,6 +50,7 @@ internal sealed class WatchVerb : KeyspaceVerb
                 IsDeleted = change.IsDeleted,
                 IsExpired = change.IsExpired,
                 Cursor = change.Cursor,
+                LeaseDigest = change.LeaseDigest,
             };
             if (context.Output.IsJson)
                 row.PrintJson(context.Output);

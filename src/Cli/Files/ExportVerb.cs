@@ -25,7 +25,7 @@ internal sealed class ExportVerb : KeyspaceVerb
             "export",
             """
             Write a snapshot of a strong keyspace as JSON lines or CSV.
-            Both formats keep binary keys and values, content types and expiries.
+            Both formats keep binary keys and values, content types and expiries. Keys with a lease are left out.
             Example: graindb export orders.csv --prefix orders/
             """
         )
@@ -52,11 +52,14 @@ internal sealed class ExportVerb : KeyspaceVerb
             AsOf = context.Get(_asOf),
             IsExact = true,
         };
+        long exported,
+            leased;
         // Opened by name, a redirected output would be replaced, or get the summary among its rows.
         if (path is "-" or "/dev/stdout" or "/dev/fd/1")
         {
-            using var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress();
-            await WriteAsync(scan, context.Output, delimiter, progress, cancellationToken);
+            using (var progress = context.Shell.IsOutputTerminal ? null : context.Output.Progress())
+                (_, leased) = await WriteAsync(scan, context.Output, delimiter, progress, cancellationToken);
+            NoteLeftOut(context.Output, leased);
             return ExitCode.Success;
         }
 
@@ -64,16 +67,21 @@ internal sealed class ExportVerb : KeyspaceVerb
             throw new VerbException(
                 $"Cannot write {path}: name a file in a directory that exists. To select keys, use --prefix."
             );
-        long exported;
         using var file = new ExportFile(path);
         using (var progress = context.Output.Progress())
         using (
             var output = new Output(context.Shell with { Output = file.Stream, IsOutputTerminal = false }, isJson: true)
         )
-            exported = await WriteAsync(scan, output, delimiter, progress, cancellationToken);
+            (exported, leased) = await WriteAsync(scan, output, delimiter, progress, cancellationToken);
         file.Complete();
+        NoteLeftOut(context.Output, leased);
         context.Output.Result(
-            new { exported, scan.ReadTimestamp },
+            new
+            {
+                exported,
+                leased,
+                scan.ReadTimestamp,
+            },
             $"Exported {Shown.Count(exported, "row")} to {path}, as of {scan.ReadTimestamp}."
         );
         return ExitCode.Success;
@@ -97,7 +105,13 @@ internal sealed class ExportVerb : KeyspaceVerb
             _ => null,
         };
 
-    private static async Task<long> WriteAsync(
+    private static void NoteLeftOut(Output output, long leased)
+    {
+        if (leased > 0)
+            output.Note($"Left out {Shown.Count(leased, "key")} with a lease, which an import would make permanent.");
+    }
+
+    private static async Task<(long Exported, long Leased)> WriteAsync(
         RowScan scan,
         Output output,
         string? delimiter,
@@ -106,9 +120,15 @@ internal sealed class ExportVerb : KeyspaceVerb
     )
     {
         using var csv = delimiter is null ? null : new CsvExport(output.Bytes, delimiter);
-        var count = 0L;
+        var (count, leased) = (0L, 0L);
         await foreach (var row in scan.ReadAsync(cancellationToken))
         {
+            if (row.LeaseDigest is not null)
+            {
+                leased++;
+                continue;
+            }
+
             if (csv is null)
                 (row with { Version = null }).PrintJson(output, isExact: true);
             else
@@ -117,6 +137,6 @@ internal sealed class ExportVerb : KeyspaceVerb
             progress?.Show($"{Shown.Count(count, "row")} exported");
         }
 
-        return count;
+        return (count, leased);
     }
 }

@@ -187,7 +187,12 @@ internal sealed class ImportVerb : KeyspaceVerb
                 table.Add(
                     Shown.Key(row.Key.Bytes),
                     row.Value!.Value.MediaType,
-                    Shown.Time(row.ExpiresAt) + (Importer.HasExpired(row) ? " (expired)" : ""),
+                    row.ShownExpiry
+                        + (
+                            Importer.HasExpired(row) ? " (expired)"
+                            : row.LeaseDigest is null ? ""
+                            : " (skipped)"
+                        ),
                     row.ShownValue
                 );
         }
@@ -216,7 +221,7 @@ internal sealed class ImportVerb : KeyspaceVerb
                 importer.Add(line, row);
                 progress.Show(
                     $"{importer.Imported} of {rows} rows stored",
-                    (double)(importer.Imported + importer.Expired) / rows
+                    (double)(importer.Imported + importer.Expired + importer.Leased) / rows
                 );
             }
 
@@ -232,8 +237,15 @@ internal sealed class ImportVerb : KeyspaceVerb
         }
 
         var skipped = importer.Expired > 0 ? $" Skipped {Shown.Count(importer.Expired, "expired row")}." : "";
+        if (importer.Leased > 0)
+            skipped += $" Skipped {Shown.Count(importer.Leased, "row")} with a lease.";
         output.Result(
-            new { importer.Imported, importer.Expired },
+            new
+            {
+                importer.Imported,
+                importer.Expired,
+                importer.Leased,
+            },
             $"Imported {Shown.Count(importer.Imported, "row")}.{skipped}"
         );
     }

@@ -23,6 +23,9 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     /// <summary>Rows that were left out because their expiry has passed.</summary>
     public long Expired { get; private set; }
 
+    /// <summary>Rows that were left out because they had a lease. They would stay for ever.</summary>
+    public long Leased { get; private set; }
+
     /// <summary>The first line of the current batch. All rows before it are stored.</summary>
     public long BatchLine { get; private set; } = 1;
 
@@ -38,6 +41,12 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
         if (HasExpired(row))
         {
             Expired++;
+            return;
+        }
+
+        if (row.LeaseDigest is not null)
+        {
+            Leased++;
             return;
         }
 

@@ -93,8 +93,14 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
             throw new VerbException(
                 $"The expiry {Shown.Time(expiresAt)} is more than {MaxDaysToLive} days away. Leave it empty for never."
             );
-        return new Row(new Key((byte[])[.. prefix.Bytes.Span, .. key]), value, expiresAt);
+        return new Row(new Key((byte[])[.. prefix.Bytes.Span, .. key]), value, expiresAt)
+        {
+            LeaseDigest = IsOwnTable ? null : fields.Find(IsLease)?.Content,
+        };
     }
+
+    /// <summary>An export has no such field, but the output of a scan has.</summary>
+    private static bool IsLease(Field field) => !field.IsEmpty && Field.Normalize(field.Name) == "leasedigest";
 
     /// <summary>Throws as <see cref="ToRow"/> does, and adds nothing to <see cref="Ignored"/>.</summary>
     public void Check(List<Field> fields) => new RowLayout(prefix, _keyFrom, valueFrom, expiries).ToRow(fields, null);
@@ -138,7 +144,7 @@ internal sealed partial class RowLayout(Key prefix, string? keyFrom, string? val
                 name is "key" or "key64" or "value" or "value64" or "json" or "contenttype" or "expiresat" or "version";
             if (isKnown && !named.TryAdd(name, field))
                 throw new VerbException($"The row has '{field.Name}' twice.");
-            if (!isKnown && !field.IsEmpty && !Ignored.Contains(Shown.Cut(field.Name)))
+            if (!isKnown && !field.IsEmpty && !IsLease(field) && !Ignored.Contains(Shown.Cut(field.Name)))
                 Ignored.Add(Ignored.Count < MaxIgnoredNames ? Shown.Cut(field.Name) : "and more");
         }
 

@@ -12,7 +12,8 @@ internal sealed class RenewLeaseVerb()
         Let a lease live for its ttl from now.
         Exit code 1: it has ended.
         Example: graindb lease renew "$lease"
-        """
+        """,
+        takesDigest: false
     )
 {
     protected override Call Ask(string id) => HttpLeaseCalls.Renew(id);

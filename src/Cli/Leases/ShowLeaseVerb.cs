@@ -1,9 +1,9 @@
 using System.Text.Json;
-using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;
+using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Cli.Leases;
 
@@ -14,10 +14,12 @@ internal sealed class ShowLeaseVerb()
         Show when a lease ends, and list its keys.
         Exit code 1: it has ended.
         Example: graindb lease show "$lease"
-        """
+        """,
+        takesDigest: true
     )
 {
-    protected override Call Ask(string id) => HttpLeaseCalls.Show(id);
+    protected override Call Ask(string id) =>
+        LeaseDigest.IsValid(id) ? Call.Harmless(HttpMethod.Get, PathOfDigest(id)) : HttpLeaseCalls.Show(id);
 
     protected override void Print(VerbContext context, string id, JsonElement answer)
     {
@@ -27,13 +29,9 @@ internal sealed class ShowLeaseVerb()
         );
         if (context.Output.IsJson)
             return;
+        ListLeasesVerb.WarnOfKeys(context.Output, answer);
         using var table = context.Output.Table("KEYSPACE", "KEY");
         foreach (var row in answer.Items("keys"))
-            table.Add(
-                row.Text("keyspace"),
-                row.Text("key64") is { Length: > 0 } bytes
-                    ? Shown.Key(Values.FromBase64(bytes, "A key"))
-                    : row.Text("key")
-            );
+            table.Add(row.Text("keyspace"), ListLeasesVerb.KeyOf(row));
     }
 }

@@ -56,6 +56,9 @@ internal sealed class Answer
     /// </summary>
     public string Version => Header("ETag").AsSpan().TrimStart("W/").Trim('"').ToString();
 
+    /// <summary>The digest of the lease with which the value was put; null for none.</summary>
+    public string? LeaseDigest => Header("GrainDb-Lease-Digest");
+
     /// <summary>When the value expires; null for never.</summary>
     public DateTimeOffset? ExpiresAt =>
         Header(Call.ExpiresAtHeader) is { } time ? DateTimeOffset.Parse(time, CultureInfo.InvariantCulture) : null;

@@ -32,7 +32,9 @@ internal sealed class HttpKeyFollower(Transport transport, string keyspace, Key 
             .WatchAsync(key, from, cancellationToken)
             .Where(change => change.Key == key)
             .Select(change => new KeyState<Entry<Blob>>(
-                change.IsDeleted ? null : new(key, change.Value, change.Version, change.ExpiresAt),
+                change.IsDeleted
+                    ? null
+                    : new(key, change.Value, change.Version, change.ExpiresAt) { LeaseDigest = change.LeaseDigest },
                 change.Version
             ));
 

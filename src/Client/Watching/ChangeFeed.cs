@@ -78,6 +78,7 @@ internal static class ChangeFeed
         )
         {
             IsExpired = row.Expired,
+            LeaseDigest = row.LeaseDigest,
         };
     }
 }

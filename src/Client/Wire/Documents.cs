@@ -83,6 +83,8 @@ internal sealed record RowDocument
 
     public DateTimeOffset? ExpiresAt { get; init; }
 
+    public string? LeaseDigest { get; init; }
+
     public DateTimeOffset Time { get; init; }
 
     public bool Deleted { get; init; }
@@ -98,7 +100,7 @@ internal sealed record RowDocument
     public Key ReadKey() => Key64 is null ? new Key(Key ?? "") : new Key(Base64Url.DecodeFromChars(Key64));
 
     public Entry<T> ToEntry<T>(Key key, ValueFormat<T> format) =>
-        new(key, ReadValue(key, format), Version ?? "", ExpiresAt);
+        new(key, ReadValue(key, format), Version ?? "", ExpiresAt) { LeaseDigest = LeaseDigest };
 
     /// <exception cref="ValueFormatException">It has another type.</exception>
     public T ReadValue<T>(Key key, ValueFormat<T> format, string? cursor = null) =>

@@ -161,6 +161,7 @@ internal static class MetaRows
     public const string BackupJobPrefix = "backup/";
     public const string FailoverPrefix = "failover/";
     public const string SuccessionPrefix = "succeeded/";
+    public const string SweepPrefix = "sweep/";
     public const string BalancerKey = "balancer";
     public const string FirstKeyKey = "firstkey";
     public const string RevokedKeysKey = "revokedkeys";
@@ -182,6 +183,8 @@ internal static class MetaRows
         SuccessionPrefix + range.Value.ToString("D20", CultureInfo.InvariantCulture);
 
     public static string FailoverKey(string id) => FailoverPrefix + id;
+
+    public static string SweepKey(string id) => SweepPrefix + id;
 
     public static string BackupJobKey(string id) => BackupJobPrefix + id;
 
@@ -221,4 +224,5 @@ internal static class MetaRows
 [JsonSerializable(typeof(PlanRow))]
 [JsonSerializable(typeof(FailoverRow))]
 [JsonSerializable(typeof(SuccessionRow))]
+[JsonSerializable(typeof(SweepRow))]
 internal sealed partial class MetaRowsJson : JsonSerializerContext;

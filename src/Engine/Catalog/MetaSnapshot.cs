@@ -43,6 +43,7 @@ internal sealed class MetaSnapshot
         ];
         Operations = rows.Operations;
         Plans = rows.Plans;
+        Sweeps = rows.Sweeps;
         Balancer = rows.Balancer;
         Lost = (rows.Balancer?.Lost ?? []).ToFrozenSet(StringComparer.Ordinal);
         Failovers = [.. rows.Failovers.OrderBy(failover => failover.SwitchedAt)];
@@ -103,6 +104,8 @@ internal sealed class MetaSnapshot
 
         public List<PlanRow> Plans { get; } = [];
 
+        public List<SweepRow> Sweeps { get; } = [];
+
         public List<FailoverRow> Failovers { get; } = [];
 
         public List<SuccessionRow> Successions { get; } = [];
@@ -152,6 +155,9 @@ internal sealed class MetaSnapshot
 
     /// <summary>Plans that can be carried out.</summary>
     public IReadOnlyList<PlanRow> Plans { get; }
+
+    /// <summary>Searches for keys that have lost their leases, until they are done.</summary>
+    public IReadOnlyList<SweepRow> Sweeps { get; }
 
     /// <summary>Null before ranges were spread for the first time.</summary>
     public BalancerRow? Balancer { get; }
@@ -378,6 +384,9 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.SuccessionPrefix:
                     known.Successions.Add(MetaRows.Decode<SuccessionRow>(row.Value));
+                    break;
+                case MetaRows.SweepPrefix:
+                    known.Sweeps.Add(MetaRows.Decode<SweepRow>(row.Value));
                     break;
                 case MetaRows.PlanPrefix:
                     known.Plans.Add(MetaRows.Decode<PlanRow>(row.Value));

@@ -82,6 +82,7 @@ public static class LaterWrites
             return new(RoutingKey.ToUserKey(partitioning, key), version, deleted, contentType, value)
             {
                 Transaction = transaction,
+                LeaseDigest = StoredValue.ReadLease(stored.Span),
             };
         }
     }

@@ -87,14 +87,15 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
 
     /// <summary>Ends a lease if it is alive, and deletes its keys.</summary>
     /// <returns>Null when its keys are gone.</returns>
-    public async Task<Failure?> EndAsync(
+    public Task<Failure?> EndAsync(
         string keyspace,
         string id,
         TimeBudget budget,
         CancellationToken cancellationToken
-    )
+    ) => EndAsync(LeaseRows.Of(keyspace, id), budget, cancellationToken);
+
+    internal async Task<Failure?> EndAsync(LeaseRows lease, TimeBudget budget, CancellationToken cancellationToken)
     {
-        var lease = LeaseRows.Of(keyspace, id);
         var ended = await MarkEndedAsync(lease, LeaseRows.IfExists, budget, cancellationToken);
         if (ended.Failure is { Code: not ErrorCode.VersionMismatch } failure)
             return failure.Code == ErrorCode.KeyspaceNotFound ? null : failure;
@@ -164,7 +165,7 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
         var (keyspace, key) = LeaseRows.KeyOf(row);
         var delete = LeaseRows.Delete(
             key,
-            LeaseFaults.DeleteWithoutVersion ? WriteCondition.None : LeaseRows.IfVersion(row.Version)
+            LeaseFaults.DeleteWithoutVersion ? WriteCondition.None : LeaseRows.IfVersion(LeaseRows.VersionOfKey(row))
         );
         var result = await ranges.WriteAsync(keyspace, [delete], idempotency: null, budget, cancellationToken);
         return result.Failure is { Code: not ErrorCode.VersionMismatch } failure && !LeaseReads.IsKeyspaceGone(failure)

@@ -71,7 +71,7 @@ internal static class LeaseReads
                 group.Key,
                 LeaseRows.KeyOf(row).Key,
                 CheckKind.VersionEquals,
-                row.Version,
+                LeaseRows.VersionOfKey(row),
                 default
             ));
             var result = await ranges.TransactAsync(new() { Checks = checks }, budget, cancellationToken);

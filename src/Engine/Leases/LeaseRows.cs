@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Leases;
 /// lease/alive/{name}    empty; its version is the last renewal
 /// lease/ended/{name}    empty; replaces the row above until the keys are gone
 /// key/{name}            empty; exists while the lease is alive, and is written when its set of keys changes
-/// key/{name}/{digest}   the keyspace, a slash and the key; has the version of that key
+/// key/{name}/{digest}   the keyspace, a slash and the key; has or names the version of that key
 /// </code>
 /// Transactions touch only <c>key/</c>. So one that is undecided delays neither a renewal nor the reaper's reads.
 /// </summary>
@@ -30,6 +30,9 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
 
     /// <summary>How long the lease lives after a renewal.</summary>
     public TimeSpan TimeToLive => LeaseId.TimeToLiveOf(Name);
+
+    /// <summary>The name that operators see, and that the versions of its keys store.</summary>
+    internal string Digest => LeaseDigest.Of(Keyspace, Name);
 
     internal byte[] Alive => Encoding.ASCII.GetBytes(AlivePrefix + Name);
 
@@ -52,6 +55,13 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
         );
     }
 
+    /// <summary>The rows of the lease with a valid digest.</summary>
+    internal static LeaseRows OfDigest(string digest)
+    {
+        var (keyspace, name) = LeaseDigest.Split(digest);
+        return new(keyspace, name);
+    }
+
     /// <summary>Reads the key of a row below <see cref="StatePrefix"/>.</summary>
     internal static (LeaseRows Lease, bool HasEnded) ReadState(string keyspace, ReadOnlySpan<byte> key)
     {
@@ -66,6 +76,17 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
         var digest = Convert.ToHexStringLower(SHA256.HashData(value), 0, DigestBytes);
         return Put(Encoding.ASCII.GetBytes($"key/{Name}/{digest}")) with { Value = value };
     }
+
+    /// <summary>The row of a key that was put earlier. Its media type has the key's version.</summary>
+    internal KeyWrite LateRowOf(string keyspace, ReadOnlyMemory<byte> key, Timestamp version) =>
+        RowOf(keyspace, key) with
+        {
+            ContentType = version.ToString(),
+        };
+
+    /// <summary>The version with which the key of a row belongs to the lease.</summary>
+    internal static Timestamp VersionOfKey(ScanItem row) =>
+        Timestamp.TryParse(row.ContentType, out var version) ? version : row.Version;
 
     /// <summary>The key that a row of <see cref="RowOf"/> names.</summary>
     internal static LeasedKey KeyOf(ScanItem row)

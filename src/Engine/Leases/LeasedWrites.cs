@@ -14,8 +14,15 @@ namespace GrainDb.Engine.Leases;
 /// <param name="ranges">The database.</param>
 /// <param name="keyspaceOf">Returns the keyspace of leases for a valid id.</param>
 /// <param name="maxKeys">Most keys of a lease.</param>
+/// <param name="storesDigests">Whether all nodes can read a version that names its lease.</param>
 /// <param name="time">Measures waits.</param>
-public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keyspaceOf, int maxKeys, TimeProvider time)
+public sealed class LeasedWrites(
+    ILeaseRanges ranges,
+    Func<string, string> keyspaceOf,
+    int maxKeys,
+    Func<bool> storesDigests,
+    TimeProvider time
+)
 {
     private readonly LeaseTurns _turns = new(time);
 
@@ -77,6 +84,7 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
     {
         ArgumentNullException.ThrowIfNull(put);
         var write = new TransactWrite(keyspace, put with { Condition = default }, Increment: null) { Lease = id };
+        var digest = DigestToStore(id);
 
         // The answer tells whether the key existed. So a put without a condition tries both, until one holds.
         var kind = put.Condition.Kind switch
@@ -105,6 +113,7 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
                     Version = result.CommitTimestamp,
                     Existed = result.Reads.Count == 0,
                     IsRepeated = result.Repeated is not null,
+                    LeaseDigest = digest,
                 };
             }
 
@@ -135,7 +144,7 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
     )
     {
         List<TransactCheck> checks = [.. request.Checks];
-        List<TransactWrite> writes = [.. request.Writes.Select(write => write with { Lease = null })];
+        List<TransactWrite> writes = [.. request.Writes.Select(ForRange)];
         Failure? refusal = null;
         foreach (var (lease, puts) in leases)
         {
@@ -189,6 +198,18 @@ public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keysp
             _ => result.FailedChecks.Any(index => index >= request.Checks.Count) ? null : result,
         };
     }
+
+    /// <summary>A range never gets the id of a lease, because all readers see what it stores.</summary>
+    private TransactWrite ForRange(TransactWrite write) =>
+        write.Lease is { } id
+            ? write with
+            {
+                Lease = null,
+                Write = write.Write with { LeaseDigest = DigestToStore(id) },
+            }
+            : write;
+
+    private string? DigestToStore(string id) => storesDigests() ? LeaseRows.Of(keyspaceOf(id), id).Digest : null;
 
     /// <summary>Removes the rows of keys that have left a full lease.</summary>
     /// <returns>Null if the list has changed, so that another attempt is worthwhile; else the refusal.</returns>

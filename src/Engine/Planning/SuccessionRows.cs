@@ -39,6 +39,7 @@ internal static class SuccessionRows
             MetaChange.Put(MetaRows.FailoverKey(operation.Id), failover),
             MetaChange.Put(MetaRows.OperationKey(operation.Id), operation),
             .. OperationRow.ForgetOld(snapshot),
+            .. SweepRow.AfterSuccession(snapshot, operation.Id, keyspaces),
             .. keyspaces.Select(name => Mark(snapshot.FindKeyspace(name)!)),
             // A split that has not given both ranges their rows is forgotten: no client has used its new range.
             .. replaced

@@ -230,6 +230,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return new HistoryItem(version.Timestamp, version.IsTombstone, version.ExpiresAt, contentType, value)
             {
                 Writer = StoredValue.ReadWriter(version.Value.Span),
+                LeaseDigest = StoredValue.ReadLease(version.Value.Span),
             };
         });
         return new HistoryResult

@@ -39,7 +39,11 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
         if (store.Get(key, at, withValue) is not { } version)
             return null;
         var (contentType, value) = withValue ? StoredValue.Read(version.Value) : ("", default);
-        return new(key, version.Timestamp, contentType, value) { ExpiresAt = version.ExpiresAt };
+        return new(key, version.Timestamp, contentType, value)
+        {
+            ExpiresAt = version.ExpiresAt,
+            LeaseDigest = withValue ? StoredValue.ReadLease(version.Value.Span) : null,
+        };
     }
 
     /// <summary>Returns the first visible rows of an interval, in ascending order.</summary>
@@ -93,6 +97,7 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
             return new ScanItem(row.Key, row.Version.Timestamp, contentType, value)
             {
                 ExpiresAt = row.Version.ExpiresAt,
+                LeaseDigest = StoredValue.ReadLease(row.Version.Value.Span),
             };
         });
     }
@@ -103,5 +108,6 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
             : new ScanItem(entry.Write.Key, entry.Timestamp, entry.Write.ContentType, entry.Write.Value)
             {
                 ExpiresAt = entry.ExpiresAt,
+                LeaseDigest = entry.Write.LeaseDigest,
             };
 }

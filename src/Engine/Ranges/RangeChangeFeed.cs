@@ -314,6 +314,7 @@ public sealed class RangeChangeFeed
         )
         {
             IsExpiry = change.IsExpiry,
+            LeaseDigest = StoredValue.ReadLease(version.Value.Span),
         };
     }
 

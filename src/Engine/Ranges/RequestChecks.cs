@@ -6,6 +6,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -162,6 +163,8 @@ internal sealed class RequestChecks(Leadership leadership)
                 return RangeFailures.Invalid(
                     $"the content type must be ASCII of at most {KeyLimits.MaxContentTypeBytes} characters"
                 );
+            if (write.LeaseDigest is { } lease && (write.Kind != WriteKind.Put || !LeaseDigest.IsValid(lease)))
+                return RangeFailures.Invalid("only a put can have the digest of a lease, and it must be a valid one");
             bytes += write.Key.Length + write.Value.Length;
         }
 

@@ -41,10 +41,12 @@ internal sealed class ScanPage
     /// <summary>The beginning of the next page; null at the end of the interval.</summary>
     public byte[]? ResumeKey { get; private set; }
 
+    private bool TakesAll => Request is { Filter: null, LeasedOnly: false };
+
     public List<MvccRow> BeginSlice(int rows)
     {
         _slice.Clear();
-        SliceLimit = Request.Filter is null ? Math.Min(rows, Request.Limit - Items.Count) : rows;
+        SliceLimit = TakesAll ? Math.Min(rows, Request.Limit - Items.Count) : rows;
         _slice.EnsureCapacity(Math.Min(SliceLimit, UsualRows));
         return _slice;
     }
@@ -57,7 +59,7 @@ internal sealed class ScanPage
     public bool EndSlice(byte[]? resumeKey, int examined, int maxExamined)
     {
         _examined += examined;
-        if (Request.Filter is null)
+        if (TakesAll)
             Items.EnsureCapacity(Items.Count + _slice.Count);
         foreach (var row in _slice)
         {
@@ -90,10 +92,17 @@ internal sealed class ScanPage
     private void Take(MvccRow row)
     {
         var (contentType, value) = Request.KeysOnly ? ("", default) : StoredValue.Read(row.Version.Value);
-        Items.Add(
-            new ScanItem(row.Key, row.Version.Timestamp, contentType, value) { ExpiresAt = row.Version.ExpiresAt }
-        );
+        var lease = Request.KeysOnly ? null : StoredValue.ReadLease(row.Version.Value.Span);
         BytesLeft -= row.Key.Length + value.Length;
+        if (Request.LeasedOnly && lease is null)
+            return;
+        Items.Add(
+            new ScanItem(row.Key, row.Version.Timestamp, contentType, Request.LeasedOnly ? default : value)
+            {
+                ExpiresAt = row.Version.ExpiresAt,
+                LeaseDigest = lease,
+            }
+        );
     }
 
     private bool Passes(ReadOnlyMemory<byte> routingKey) =>

@@ -40,6 +40,7 @@ internal static class SnapshotReading
             ReadTimestamp = at,
             ServedBy = servedBy,
             ExpiresAt = version.ExpiresAt,
+            LeaseDigest = StoredValue.ReadLease(version.Value.Span),
         };
     }
 

@@ -7,15 +7,19 @@ namespace GrainDb.Engine.Records;
 
 /// <summary>
 /// The bytes that a version stores: its origin (the transaction that wrote it, if one did), its writer (the API key, if
-/// there was one), its media type and its value. A tombstone has only origin and writer.
+/// there was one), its lease, its media type and its value. A tombstone has only origin and writer.
 /// <code>
 /// u8 code      254: prepared and committed by a transaction; 253: committed by a transaction of only this range;
 ///              any other code: no origin
 /// 16           only with 253 and 254: the transaction (big-endian)
 /// u64          only with 254: the prepare timestamp, little-endian
 ///
-/// u8 code      252: a writer follows; any other code: no writer, the media type begins here
+/// u8 code      252: a writer follows; any other code: no writer
 /// u64          only with 252: the id of the API key, little-endian
+///
+/// u8 code      251: a lease follows; any other code: no lease, the media type begins here
+/// u8 length    only with 251
+/// ASCII        only with 251: the digest of the lease
 ///
 /// u8 code      0: no media type; 1..n: one of the well-known ones below; 255: written out
 /// u8 length    only with code 255
@@ -35,6 +39,7 @@ public static class StoredValue
     private const byte Prepared = 254;
     private const byte CommittedAlone = 253;
     private const byte HasWriter = 252;
+    private const byte HasLease = 251;
     private const int WriterBytes = 1 + sizeof(ulong);
 
     /// <summary>The codes are stored, so only append new ones.</summary>
@@ -79,6 +84,7 @@ public static class StoredValue
     /// <summary>The number of bytes that a write stores, without an origin.</summary>
     internal static int LengthOf(KeyWrite write) =>
         (write.Writer == 0 ? 0 : WriterBytes)
+        + (write.LeaseDigest is { } lease ? 2 + lease.Length : 0)
         + (write.Kind == WriteKind.Delete ? 0 : HeaderLength(write.ContentType) + write.Value.Length);
 
     /// <summary>Writes the <see cref="LengthOf"/> bytes that a write stores.</summary>
@@ -89,6 +95,13 @@ public static class StoredValue
             destination[0] = HasWriter;
             BinaryPrimitives.WriteUInt64LittleEndian(destination[1..], write.Writer);
             destination = destination[WriterBytes..];
+        }
+
+        if (write.LeaseDigest is { } lease)
+        {
+            destination[0] = HasLease;
+            destination[1] = (byte)lease.Length;
+            destination = destination[(2 + Encoding.ASCII.GetBytes(lease, destination[2..]))..];
         }
 
         if (write.Kind != WriteKind.Delete)
@@ -107,6 +120,20 @@ public static class StoredValue
         afterOrigin is not [HasWriter, ..] ? 0
         : afterOrigin.Length >= WriterBytes ? WriterBytes
         : throw new InvalidDataException("the writer of a version is truncated");
+
+    /// <summary>Returns the digest of the lease with which a version was put; null for none.</summary>
+    /// <exception cref="InvalidDataException">The origin, the writer or the lease is truncated.</exception>
+    internal static string? ReadLease(ReadOnlySpan<byte> stored)
+    {
+        stored = stored[OriginLength(stored)..];
+        stored = stored[WriterLength(stored)..];
+        return LeaseLength(stored) is > 0 and var length ? Encoding.ASCII.GetString(stored[2..length]) : null;
+    }
+
+    private static int LeaseLength(ReadOnlySpan<byte> afterWriter) =>
+        afterWriter is not [HasLease, ..] ? 0
+        : afterWriter.Length >= 2 && afterWriter.Length >= 2 + afterWriter[1] ? 2 + afterWriter[1]
+        : throw new InvalidDataException("the lease of a version is truncated");
 
     /// <summary>Writes an origin of at most <see cref="MaxOriginBytes"/> bytes.</summary>
     /// <returns>The number of written bytes.</returns>
@@ -160,10 +187,11 @@ public static class StoredValue
             return ("", stored);
         if (span[0] < WellKnown.Length)
             return (WellKnown[span[0]], stored[1..]);
-        if (span[0] is Prepared or CommittedAlone or HasWriter)
+        if (span[0] is Prepared or CommittedAlone or HasWriter or HasLease)
         {
             stored = stored[OriginLength(span)..];
             stored = stored[WriterLength(stored.Span)..];
+            stored = stored[LeaseLength(stored.Span)..];
             span = stored.Span;
             if (span.IsEmpty)
                 return ("", stored);

@@ -306,18 +306,7 @@ public sealed class OneRequestTransaction
             var result = await keys.ReadAsync(read.Keyspace, read.Start, ReadPurpose.Value);
             return result.Failure is { } failure
                 ? (null, failure)
-                : (
-                    new TransactFound
-                    {
-                        Item = result.Found
-                            ? new ScanItem(read.Start, result.Version, result.ContentType, result.Value)
-                            {
-                                ExpiresAt = result.ExpiresAt.GetValueOrDefault(),
-                            }
-                            : null,
-                    },
-                    null
-                );
+                : (new TransactFound { Item = WriteRules.ToItem(read.Start, result) }, null);
         }
 
         var rows = new List<ScanItem>();

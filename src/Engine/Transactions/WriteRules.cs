@@ -58,6 +58,7 @@ internal static class WriteRules
             ? new ScanItem(key, read.Version, read.ContentType, read.Value)
             {
                 ExpiresAt = read.ExpiresAt.GetValueOrDefault(),
+                LeaseDigest = read.LeaseDigest,
             }
             : null;
 

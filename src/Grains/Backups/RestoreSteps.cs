@@ -38,16 +38,19 @@ internal sealed class RestoreSteps(
             await run.ContinueAsync();
         await MakeRoomAsync(run, plan.Replaced);
         var before = meta.Current!;
-        var filled = new List<KeyspaceMap>();
+        var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
             var map = await CreateAsync(run, target, saved.Part.Starts);
-            await FillAsync(run, map, saved, plan);
+            if (await FillAsync(run, map, saved, plan))
+                withLeasedKeys.Add(target.Name);
             filled.Add(map);
         }
 
         await run.FinishAsync(snapshot =>
-            InState(snapshot, filled, KeyspaceState.Active).Concat(PlaceAgain(before, snapshot, filled))
+            InState(snapshot, filled, KeyspaceState.Active)
+                .Concat(PlaceAgain(before, snapshot, filled))
+                .Concat(SweepRow.AfterRestore(run.Job.Id, withLeasedKeys))
         );
     }
 
@@ -210,7 +213,8 @@ internal sealed class RestoreSteps(
         }
     }
 
-    private async Task FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
+    /// <returns>Whether a version names a lease.</returns>
+    private async Task<bool> FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
     {
         var at = plan.At;
 
@@ -234,13 +238,29 @@ internal sealed class RestoreSteps(
             blocks = sagas.Rewind(blocks);
         }
 
+        var (isStrong, hasLeasedKeys) = (map.Keyspace.Family == KeyspaceFamily.Strong, false);
         foreach (var block in blocks)
         {
             await run.ContinueAsync();
+            hasLeasedKeys |= isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
+            if (hasLeasedKeys)
+                RequireDigests(map);
             await transfer.WriteAsync(run, map, block);
         }
 
-        if (map.Keyspace.Family == KeyspaceFamily.Strong)
+        if (isStrong)
             await transfer.SealAsync(run, map, floor);
+        return hasLeasedKeys;
+    }
+
+    /// <summary>An older node cannot read such a version, and without its digest the key might stay for ever.</summary>
+    private void RequireDigests(KeyspaceMap map)
+    {
+        if (!meta.Current!.AllNodesKnow(NodeRow.FormatOf040))
+            throw BackupFailures.Of(
+                ErrorCode.Unavailable,
+                $"keyspace '{map.Keyspace.Name}' has versions that name their leases, "
+                    + "which nodes of 0.3.0 cannot read; upgrade all nodes first"
+            );
     }
 }

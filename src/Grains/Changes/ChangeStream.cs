@@ -214,6 +214,7 @@ internal sealed class ChangeStream : IChangeStream
         )
         {
             IsExpiry = change.IsExpiry,
+            LeaseDigest = change.LeaseDigest,
         };
 
     /// <summary>Waits briefly until every range is complete up to the present, or there are changes.</summary>

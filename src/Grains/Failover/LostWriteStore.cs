@@ -171,7 +171,8 @@ internal sealed class LostWriteStore(
             write.Version.Value,
             write.Deleted,
             write.Transaction.ToString(),
-            failover.Id
+            failover.Id,
+            write.LeaseDigest
         );
         if (!write.Deleted)
             yield return Put([.. key, (byte)(kind + 1)], write.Value, write.ContentType);
@@ -195,6 +196,7 @@ internal sealed class LostWriteStore(
                 : TransactionId.None,
             IsUndecided = kind == IntentKind,
             Failover = description.Failover,
+            LeaseDigest = description.LeaseDigest,
         };
     }
 
@@ -295,5 +297,12 @@ internal sealed class LostWriteStore(
             throw new GrainDbException(failure);
     }
 
-    private sealed record Description(byte[] Key, ulong Version, bool Deleted, string Transaction, string Failover);
+    private sealed record Description(
+        byte[] Key,
+        ulong Version,
+        bool Deleted,
+        string Transaction,
+        string Failover,
+        string? LeaseDigest
+    );
 }

@@ -3,6 +3,7 @@ using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
@@ -23,6 +24,7 @@ internal static class JobParts
         services.AddJob<SuccessorFilling>();
         services.AddJob<ReplacedReplicas>();
         services.AddJob<BackupCleanUp>();
+        services.AddJob<LeaseSweeps>();
 
         // Those of leaders.
         services.AddSingleton<RangeSplits>();

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Leases;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Transactions;
@@ -16,6 +17,8 @@ internal static class LeaseParts
         services.AddSingleton<LeaseStore>();
         services.AddSingleton<ILeaseStore>(provider => provider.GetRequiredService<LeaseStore>());
         services.AddSingleton<ILeasedTransactions>(provider => provider.GetRequiredService<LeaseStore>());
+        services.AddSingleton<ILeaseDirectory, LeaseDirectory>();
+        services.AddSingleton<ILeasedKeys, LeasedKeys>();
         services.AddPart<LeaseSupervisor>();
     }
 }

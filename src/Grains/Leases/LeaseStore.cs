@@ -1,6 +1,8 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -15,13 +17,20 @@ namespace GrainDb.Grains.Leases;
 internal sealed class LeaseStore(
     ILeaseRanges ranges,
     LeaseHomes homes,
+    MetaCache meta,
     NodeStorage storage,
     CoordinatorContext clients,
     TimeProvider time
 ) : ILeaseStore, ILeasedTransactions
 {
     private readonly LeaseOperations _operations = new(ranges);
-    private readonly LeasedWrites _writes = new(ranges, LeaseHomes.KeyspaceOf, LeaseLimits.MaxKeys, time);
+    private readonly LeasedWrites _writes = new(
+        ranges,
+        LeaseHomes.KeyspaceOf,
+        LeaseLimits.MaxKeys,
+        () => meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false,
+        time
+    );
 
     /// <remarks>The ranges of leases refuse nothing for lack of memory, so that live leases can be renewed.</remarks>
     public async Task<LeaseResult> GrantAsync(

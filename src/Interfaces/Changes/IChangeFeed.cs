@@ -95,4 +95,7 @@ public readonly record struct FeedChange(
     /// Whether the version <see cref="Previous"/> expired. Such a change is a deletion whose version is the expiry.
     /// </summary>
     public bool IsExpiry { get; init; }
+
+    /// <summary>The digest of the lease with which it was put; null for none.</summary>
+    public string? LeaseDigest { get; init; }
 }

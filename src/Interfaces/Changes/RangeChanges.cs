@@ -104,6 +104,10 @@ public readonly record struct RangeChange(
     [Id(8)]
     public bool IsExpiry { get; init; }
 
+    /// <summary>The digest of the lease with which it was put; null for none.</summary>
+    [Id(9)]
+    public string? LeaseDigest { get; init; }
+
     /// <summary>Bytes of key and value.</summary>
     public int Bytes => Key.Length + Value.Length;
 }

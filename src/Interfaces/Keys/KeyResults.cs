@@ -59,6 +59,10 @@ public sealed record WriteResult : IFailable<WriteResult>
     [Id(7)]
     public bool IsIdUnusable { get; init; }
 
+    /// <summary>Of a put with a lease: the digest that was stored with the version; else null.</summary>
+    [Id(8)]
+    public string? LeaseDigest { get; init; }
+
     /// <summary>A failed write.</summary>
     public static WriteResult Failed(Failure failure) => new() { Failure = failure };
 }
@@ -116,6 +120,10 @@ public sealed record ReadResult : IFailable<ReadResult>
     [Id(10)]
     public Timestamp? ExpiresAt { get; init; }
 
+    /// <summary>The digest of the lease with which it was put; null for none.</summary>
+    [Id(11)]
+    public string? LeaseDigest { get; init; }
+
     /// <summary>A failed read.</summary>
     public static ReadResult Failed(Failure failure) => new() { Failure = failure };
 }
@@ -136,6 +144,10 @@ public readonly record struct ScanItem(
     /// <summary>When the version expires; zero for never, and when a node of an earlier version answered.</summary>
     [Id(4)]
     public Timestamp ExpiresAt { get; init; }
+
+    /// <summary>The digest of the lease with which it was put; null for none, and in a scan for keys only.</summary>
+    [Id(5)]
+    public string? LeaseDigest { get; init; }
 }
 
 /// <summary>One page of a scan.</summary>
@@ -201,6 +213,10 @@ public readonly record struct HistoryItem(
     /// <summary>The id of the API key that wrote it; zero if that was not recorded.</summary>
     [Id(5)]
     public ulong Writer { get; init; }
+
+    /// <summary>The digest of the lease with which it was put; null for none.</summary>
+    [Id(6)]
+    public string? LeaseDigest { get; init; }
 }
 
 /// <summary>Retained versions of one key, newest first.</summary>

@@ -85,6 +85,13 @@ public sealed record KeyWrite(
     [Id(8)]
     public bool KeepsExpiry { get; init; }
 
+    /// <summary>
+    /// The digest of the lease of a put, which is stored with the version; null for none. The store of leases sets it.
+    /// Other callers leave it null: it does not make the key belong to the lease.
+    /// </summary>
+    [Id(9)]
+    public string? LeaseDigest { get; init; }
+
     /// <summary>The same write with a fixed expiry, which does not depend on the commit timestamp.</summary>
     /// <param name="expiresAt">When it expires; zero for never.</param>
     /// <param name="now">A moment before the commit.</param>

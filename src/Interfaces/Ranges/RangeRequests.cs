@@ -100,6 +100,13 @@ public sealed record RangeScan(
     /// </summary>
     [Id(11)]
     public bool MayReadEarlier { get; init; }
+
+    /// <summary>
+    /// Whether to return only the keys that were put with a lease, without their values. All keys and values count for
+    /// <see cref="MaxBytes"/>, so a page can be empty. It excludes <see cref="KeysOnly"/>.
+    /// </summary>
+    [Id(12)]
+    public bool LeasedOnly { get; init; }
 }
 
 /// <summary>An interval of the user's keys.</summary>

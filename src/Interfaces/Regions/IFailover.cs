@@ -103,6 +103,9 @@ public sealed record LostWrite(
     /// <summary>Whether it was only prepared. Its transaction may have committed or aborted.</summary>
     public bool IsUndecided { get; init; }
 
+    /// <summary>The digest of the lease with which it was put; null for none.</summary>
+    public string? LeaseDigest { get; init; }
+
     /// <summary>The id of the failover's operation.</summary>
     public string Failover { get; init; } = "";
 }

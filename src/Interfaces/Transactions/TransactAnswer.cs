@@ -9,18 +9,18 @@ namespace GrainDb.Interfaces.Transactions;
 /// are the user's keys.
 /// <code>
 /// bytes  field (integers little-endian, lengths and counts as 7-bit groups, low first)
-///     1  version, 1 or 2
+///     1  version, 1 to 3
 ///     n  number of reads, then per read
 ///     1    0: no such key, 1: a key, 2: an interval
 ///     n    of a key: one row; of an interval: number of rows, then the rows
 ///     n  number of writes, then per write
 ///     1    0: no increment, 1: an increment
 ///     8    of an increment: the new value
-///     n  in version 2: number of writes or 0, then per write
+///     n  from version 2 on: number of writes or 0, then per write
 ///     1    1 if it deleted a key that existed, else 0
 ///
 /// of a row: key length and key, version (8), length and UTF-8 of the media type, value length and value,
-///           in version 2 the expiry (8; 0 for never)
+///           from version 2 on the expiry (8; 0 for never), in version 3 length and ASCII of its lease's digest
 /// </code>
 /// </summary>
 public static class TransactAnswer
@@ -33,6 +33,7 @@ public static class TransactAnswer
 
     private const byte Plain = 1;
     private const byte Detailed = 2;
+    private const byte WithLeases = 3;
     private const byte NoKey = 0;
     private const byte Key = 1;
     private const byte Interval = 2;
@@ -63,8 +64,15 @@ public static class TransactAnswer
     public static bool TryEncode(TransactResult result, bool withDetails, out byte[] answer)
     {
         ArgumentNullException.ThrowIfNull(result);
-        return (withDetails && TryEncode(result, Detailed, out answer)) || TryEncode(result, Plain, out answer);
+
+        // A version has a digest only if all nodes know digests, so all can read this answer.
+        return (withDetails && result.Reads.Any(HasLease) && TryEncode(result, WithLeases, out answer))
+            || (withDetails && TryEncode(result, Detailed, out answer))
+            || TryEncode(result, Plain, out answer);
     }
+
+    private static bool HasLease(TransactFound read) =>
+        read.Item?.LeaseDigest is not null || (read.Rows?.Any(row => row.LeaseDigest is not null) ?? false);
 
     private static bool TryEncode(TransactResult result, byte version, out byte[] answer)
     {
@@ -90,7 +98,7 @@ public static class TransactAnswer
                 return false;
         }
 
-        if (version == Detailed)
+        if (version >= Detailed)
         {
             writer.Write7BitEncodedInt(result.Existed.Count);
             foreach (var existed in result.Existed)
@@ -124,13 +132,13 @@ public static class TransactAnswer
         try
         {
             var version = reader.ReadByte();
-            if (version is not (Plain or Detailed))
+            if (version is not (Plain or Detailed or WithLeases))
                 return null;
             var result = new TransactResult
             {
                 Reads = ReadMany(reader, from => ReadFound(from, version)),
                 Increments = ReadMany<long?>(reader, static from => from.ReadBoolean() ? from.ReadInt64() : null),
-                Existed = version == Detailed ? ReadMany(reader, static from => from.ReadBoolean()) : [],
+                Existed = version >= Detailed ? ReadMany(reader, static from => from.ReadBoolean()) : [],
             };
             return stream.Position == stream.Length ? result : null;
         }
@@ -170,8 +178,10 @@ public static class TransactAnswer
         writer.Write(row.ContentType);
         writer.Write7BitEncodedInt(row.Value.Length);
         writer.Write(row.Value.Span);
-        if (version == Detailed)
+        if (version >= Detailed)
             writer.Write(row.ExpiresAt.Value);
+        if (version == WithLeases)
+            writer.Write(row.LeaseDigest ?? "");
         return true;
     }
 
@@ -190,7 +200,8 @@ public static class TransactAnswer
     private static ScanItem ReadRow(BinaryReader reader, byte version) =>
         new(ReadBytes(reader), new Timestamp(reader.ReadUInt64()), reader.ReadString(), ReadBytes(reader))
         {
-            ExpiresAt = version == Detailed ? new(reader.ReadUInt64()) : Timestamp.Zero,
+            ExpiresAt = version >= Detailed ? new(reader.ReadUInt64()) : Timestamp.Zero,
+            LeaseDigest = version == WithLeases && reader.ReadString() is { Length: > 0 } digest ? digest : null,
         };
 
     private static byte[] ReadBytes(BinaryReader reader)

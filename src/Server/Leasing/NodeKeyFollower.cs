@@ -39,5 +39,6 @@ internal sealed class NodeKeyFollower(NodeAccess node, string keyspace, byte[] k
             ContentType = change.ContentType,
             Value = change.Value,
             ExpiresAt = change.ExpiresAt,
+            LeaseDigest = change.LeaseDigest,
         };
 }

@@ -116,6 +116,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IClusterView>(cluster);
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
         builder.Services.AddSingleton<ILeaseStore, FakeLeases>();
+        builder.Services.AddSingleton<ILeaseDirectory, FakeLeaseDirectory>();
         builder.Services.AddSingleton<IRegions, FakeRegions>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());

@@ -13,6 +13,8 @@ internal sealed record Reply(int Status, string Text, HttpResponseHeaders Header
 
     public bool IsReplay => Headers.Contains("GrainDb-Idempotent-Replay");
 
+    public string? LeaseDigest => Headers.TryGetValues("GrainDb-Lease-Digest", out var values) ? values.Single() : null;
+
     public string this[string member] => Json.GetProperty(member).GetString()!;
 }
 

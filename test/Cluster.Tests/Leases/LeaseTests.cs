@@ -1,7 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
+using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Transactions;
@@ -240,6 +243,100 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
             (await One.ExpectAsync(200, "GET /v1/kv/work?prefix=full/&limit=10000")).Text,
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public async Task Every_read_shows_the_digest_of_the_lease_until_a_put_takes_the_key_out()
+    {
+        const string Key = "'keyspace':'work','key':'shown'";
+        var id = await One.GrantAsync();
+        var digest = (await One.ExpectAsync(201, $"PUT /v1/kv/work/shown?lease={id}", "1")).LeaseDigest;
+        var txn = (await Two.ExpectAsync(201, "POST /v1/txn"))["id"];
+        var transact = $"{{'reads':[{{{Key}}}],'writes':[{{'put':{{'keyspace':'work','key':'other','json':1}}}}]}}";
+        var once = ("Idempotency-Key", "shown");
+
+        Assert.True(LeaseDigest.IsValid(digest));
+        Assert.DoesNotContain(id[LeaseId.TimeDigits..], digest, StringComparison.Ordinal);
+        Assert.Equal(digest, (await Two.ExpectAsync(200, "GET /v1/kv/work/shown")).LeaseDigest);
+        Assert.Equal(digest, (await Two.ExpectAsync(200, $"GET /v1/txn/{txn}/kv/work/shown")).LeaseDigest);
+        Reply[] replies =
+        [
+            await Two.ExpectAsync(200, "GET /v1/kv/work?prefix=shown"),
+            await Two.ExpectAsync(200, "GET /v1/history/work/shown"),
+            await Two.ExpectAsync(200, "POST /v1/batch", $"{{'ops':[{{'get':{{{Key}}}}}]}}"),
+            await Two.ExpectAsync(200, "POST /v1/transact", transact, once),
+            await One.ExpectAsync(200, "POST /v1/transact", transact, once),
+        ];
+        Assert.All(replies, reply =>
+            Assert.Contains($"\"leaseDigest\":\"{digest}\"", reply.Text, StringComparison.Ordinal)
+        );
+
+        await One.ExpectAsync(200, "PUT /v1/kv/work/shown", "2");
+        Assert.Null((await Two.ExpectAsync(200, "GET /v1/kv/work/shown")).LeaseDigest);
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+    }
+
+    [Fact]
+    public async Task An_operator_finds_leases_page_by_page_and_ends_one_without_learning_an_id()
+    {
+        string[] ids = [await One.HoldAsync("work/listed/a", "1h"), await One.HoldAsync("work/listed/b", "1h")];
+        await One.ExpectAsync(201, $"PUT /v1/kv/default/listed/left?lease={ids[0]}", "1");
+        await One.ExpectAsync(200, "PUT /v1/kv/default/listed/left", "2");
+        var digest = (await Two.ExpectAsync(200, "GET /v1/kv/work/listed/a")).LeaseDigest;
+
+        var listed = new List<JsonElement>();
+        for (var query = "limit=1"; query is not null; )
+        {
+            var page = await Two.ExpectAsync(200, $"GET /v1/admin/leases?{query}");
+            Assert.All(ids, id => Assert.DoesNotContain(id, page.Text, StringComparison.Ordinal));
+            listed.Add(Assert.Single(page.Json.GetProperty("leases").EnumerateArray()));
+            query = page.Json.TryGetProperty("cursor", out var cursor) ? $"limit=1&cursor={cursor}" : null;
+        }
+
+        Assert.Single(listed, lease => lease.ToString().Contains("listed/b", StringComparison.Ordinal));
+        var first = Assert.Single(listed, lease => lease.GetProperty("digest").GetString() == digest);
+        Assert.Equal("""[{"keyspace":"work","key":"listed/a"}]""", first.GetProperty("keys").ToString());
+        Assert.Equal("1h", (await Two.ExpectAsync(200, $"GET /v1/admin/leases/{digest}"))["ttl"]);
+        await Two.ExpectAsync(400, $"POST /v1/leases/{digest}/renew");
+        var mistaken = await Two.ExpectAsync(400, $"DELETE /v1/admin/leases/{ids[0]}");
+        Assert.DoesNotContain(ids[0], mistaken["detail"], StringComparison.Ordinal);
+
+        await Two.ExpectAsync(204, $"DELETE /v1/admin/leases/{digest}");
+
+        await One.ExpectAsync(404, "GET /v1/kv/work/listed/a");
+        await One.ExpectAsync(410, $"POST /v1/leases/{ids[0]}/renew");
+        await One.ExpectAsync(410, $"GET /v1/admin/leases/{digest}");
+        Assert.Equal(["work/listed/b"], await One.KeysOfAsync(ids[1]));
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{ids[1]}");
+    }
+
+    [Fact]
+    public async Task Stray_keys_rejoin_a_living_lease_while_it_has_room_and_a_later_write_is_never_touched()
+    {
+        var (ranges, token) = (_cluster.Service<ILeaseRanges>(0), TestContext.Current.CancellationToken);
+        var (id, budget) = (await One.GrantAsync(), new TimeBudget(TimeProvider.System, Hanging.Limit));
+        var (living, strays) = (LeaseRows.Of("system.leases", id), new StrayKeys(ranges, maxKeys: 2));
+        ScanItem[] keys = [await PutAsync("rewritten"), await PutAsync("a"), await PutAsync("b"), await PutAsync("c")];
+        ScanItem[] lost = [keys[0], await PutAsync("lost")];
+        await PutAsync("rewritten");
+
+        Assert.Null(await strays.SettleAsync(living, "work", keys, budget, token));
+        Assert.Null(
+            await strays.SettleAsync(living with { Keyspace = "system.leases.gone" }, "work", lost, budget, token)
+        );
+
+        Assert.Equal((2, 2), (strays.Rejoined, strays.Deleted));
+        Assert.Equal(["work/stray/a", "work/stray/b"], await One.KeysOfAsync(id));
+        Assert.Equal(keys[1].Version.ToString(), (await One.ExpectAsync(200, "GET /v1/kv/work/stray/a")).Version);
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+        var left = (await One.ExpectAsync(200, "GET /v1/kv/work?prefix=stray/")).Json.GetProperty("items");
+        Assert.Equal("stray/rewritten", Assert.Single(left.EnumerateArray()).GetProperty("key").GetString());
+
+        async Task<ScanItem> PutAsync(string name)
+        {
+            var put = LeaseRows.Put(Encoding.ASCII.GetBytes($"stray/{name}"));
+            return new(put.Key, (await ranges.WriteAsync("work", [put], null, budget, token)).Version, "", default);
+        }
     }
 
     [Fact]

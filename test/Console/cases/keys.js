@@ -99,6 +99,18 @@ export function keyCases() {
         assert.equal(await expiry(), before);
     });
 
+    scenario('a key shows its lease, and an edit warns that it takes the key out', { role: 'writer' }, async tab => {
+        const { id } = await cluster.call('POST', '/v1/leases', { ttl: '1h' });
+        await cluster.put('default', 'worker', 'alive', 'text/plain', `&lease=${id}`);
+        const digest = (await cluster.read('default', 'worker')).headers.get('GrainDb-Lease-Digest');
+        await tab.visit('keys', { key: 'worker' });
+        await tab.sees(digest, 'Value');
+        await tab.sees('unless it is renewed', 'Value');
+        await tab.button('Edit').click();
+        await tab.page.getByText('takes the key out of its lease').waitFor();
+        await tab.button('Back').click();
+    });
+
     scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {
         const values = ['{"id": 9007199254740993}', '{"id": 9007199254740995}'];
         for (const value of values) await cluster.put('carts', 'bob', value, JSON_TYPE);

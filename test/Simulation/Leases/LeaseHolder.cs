@@ -22,7 +22,13 @@ internal sealed class LeaseHolder(
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly LeaseOperations _operations = new(calls);
-    private readonly LeasedWrites _writes = new(calls, static _ => LeaseDatabase.Leases, LeaseDatabase.MaxKeys, time);
+    private readonly LeasedWrites _writes = new(
+        calls,
+        static _ => LeaseDatabase.Leases,
+        LeaseDatabase.MaxKeys,
+        static () => true,
+        time
+    );
 
     public int Renewals { get; private set; }
 

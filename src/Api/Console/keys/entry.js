@@ -6,7 +6,7 @@ import { may, seesCluster } from '../base/session.js';
 import { badge, button, empty, facts, fullText, loaded, note, text, to } from '../base/widgets.js';
 import { download, edit, erase, keep } from './actions.js';
 import { historyCard } from './history.js';
-import { coordinatorOf, MAX_SHOWN_BYTES, watchDataType, watchEntry, watchLocation } from './store.js';
+import { coordinatorOf, MAX_SHOWN_BYTES, watchDataType, watchEntry, watchLease, watchLocation } from './store.js';
 import { valueView } from './value.js';
 
 export function entryCards({ family, conflict }, parameters) {
@@ -125,4 +125,12 @@ const details = (value, coordinator) =>
         'Media type': text(value.contentType),
         Size: size(value.length),
         Expires: value.expiresAt && time(value.expiresAt),
+        Lease: value.leaseDigest && h('code', value.leaseDigest),
+        'Lease ends': value.leaseDigest && seesCluster() && endOfLease(value.leaseDigest),
     });
+
+function endOfLease(digest) {
+    const { value, error } = watchLease(digest);
+    if (error) return 'unknown';
+    return value === null ? 'It has ended.' : value && [time(value.expiresAt), ', unless it is renewed'];
+}

@@ -17,6 +17,15 @@ export const watchKeyspaces = () =>
 export const watchLocation = (keyspace, key) =>
     watch(withQuery('/v1/ring/locate', { keyspace, key64: toBase64(bytesOf(key)) }));
 
+/** Watches the lease with a digest; null if it has ended. */
+export function watchLease(digest) {
+    const url = path`/v1/admin/leases/${digest}`;
+    return watch(url, async () => {
+        const response = await request('GET', url, { accept: [410] });
+        return response.ok ? response.json() : null;
+    });
+}
+
 /** The node whose replica took the write of a sibling; undefined if that replica is gone, or not known yet. */
 export function coordinatorOf(keyspace, key, { dot }) {
     const place = watchLocation(keyspace, key).value;
@@ -80,6 +89,7 @@ async function readValues(response) {
             contentType: headers.get('Content-Type'),
             version: headers.get('ETag').split('"')[1],
             expiresAt: headers.get('GrainDb-Expires-At'),
+            leaseDigest: headers.get('GrainDb-Lease-Digest'),
         },
     ];
 }

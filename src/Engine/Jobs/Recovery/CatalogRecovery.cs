@@ -133,6 +133,9 @@ internal sealed class CatalogRecovery
             new MoveRow(range.Id, Operation: "", [_self]) { IsReached = true, Leaving = [.. leaving] }
         );
 
+        foreach (var sweep in SweepRow.AfterCatalogRecovery(Snapshot, range.Replicas[0].Id.ToString("N")))
+            yield return sweep;
+
         // Without a basis the balancer plans again, also if new nodes take the old names at once.
         yield return MetaChange.Put(MetaRows.BalancerKey, new BalancerRow("", Snapshot.Balancer?.IsOff ?? false));
         foreach (var node in Snapshot.Nodes.Where(node => _lost.Contains(node.Name)))
