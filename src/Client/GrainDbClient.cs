@@ -360,7 +360,7 @@ public sealed class GrainDbClient : IDisposable
     /// <param name="cancellationToken">Ends the call, and not the lease.</param>
     /// <exception cref="GrainDbException">It failed. A lease that was granted anyway ends by itself.</exception>
     public async Task<Lease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
-        new(await LeaseKeeper.GrantAsync(new HttpLeaseCalls(_transport), ttl, cancellationToken));
+        new(await LeaseKeeper.GrantAsync(new HttpLeaseCalls(_transport), ttl, key: null, cancellationToken));
 
     /// <summary>
     /// Closes the connections. Calls and watches that still wait end with <see cref="ObjectDisposedException"/>; a

@@ -117,6 +117,7 @@ public sealed partial class Keyspace<T>
     private LockContender Contend(Key key, T value, TimeSpan? ttl) =>
         new(
             new HttpLeaseCalls(_transport),
+            new(Name, key.Bytes),
             ttl,
             async (lease, cancellationToken) =>
                 await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken) is { } version

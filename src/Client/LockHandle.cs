@@ -23,13 +23,14 @@ public sealed class LockHandle : IAsyncDisposable
     public long Token => _held.Token;
 
     /// <summary>
-    /// Cancelled as <see cref="Lease.Lost"/> is, and when a transaction finds that the lock is no longer held.
+    /// Cancelled as <see cref="Lease.Lost"/> is, and within a third of the ttl after the key was deleted or written. A
+    /// renewal counts only if it found the key unchanged. A transaction that finds the lock gone cancels it at once.
     /// </summary>
     public CancellationToken Lost => _held.Lease.Lost;
 
     internal Keyspace<Blob> Keyspace { get; }
 
-    internal string Version => Token.ToString("x16", CultureInfo.InvariantCulture);
+    internal string Version => VersionOf(Token);
 
     /// <summary>
     /// Releases the lock, and never that of a later holder. It never throws: if the database does not answer, the
@@ -39,6 +40,8 @@ public sealed class LockHandle : IAsyncDisposable
 
     internal static long TokenOf(string version) =>
         long.Parse(version, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    internal static string VersionOf(long token) => token.ToString("x16", CultureInfo.InvariantCulture);
 
     internal void NoteLoss() => _held.Lease.Lose();
 

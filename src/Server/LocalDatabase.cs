@@ -164,7 +164,7 @@ public sealed class LocalDatabase
     /// </summary>
     /// <exception cref="GrainDbException">It failed. A lease that was granted anyway ends by itself.</exception>
     public async Task<LocalLease> GrantLeaseAsync(TimeSpan ttl, CancellationToken cancellationToken = default) =>
-        new(await LeaseKeeper.GrantAsync(new NodeLeaseCalls(_node), ttl, cancellationToken));
+        new(await LeaseKeeper.GrantAsync(new NodeLeaseCalls(_node), ttl, key: null, cancellationToken));
 
     /// <summary>
     /// Completes when the node has joined the database. A new database waits for all bootstrap nodes.

@@ -100,6 +100,7 @@ public sealed partial class LocalKeyspace<T>
     private LockContender Contend(string key, T value, TimeSpan? ttl) =>
         new(
             new NodeLeaseCalls(_node),
+            new(Name, KeyText.Encode(key)),
             ttl,
             async (lease, cancellationToken) =>
                 (long?)(await WithLease(lease).TryAddAsync(key, value, cancellationToken: cancellationToken))?.Value,

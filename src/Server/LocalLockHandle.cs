@@ -22,7 +22,9 @@ public sealed class LocalLockHandle : IAsyncDisposable
     public long Token => _held.Token;
 
     /// <summary>
-    /// Cancelled as <see cref="LocalLease.Lost"/> is, and when a transaction finds that the lock is no longer held.
+    /// Cancelled as <see cref="LocalLease.Lost"/> is, and within a third of the ttl after the key was deleted or
+    /// written. A renewal counts only if it found the key unchanged. A transaction that finds the lock gone cancels it
+    /// at once.
     /// </summary>
     public CancellationToken Lost => _held.Lease.Lost;
 

@@ -9,6 +9,7 @@ public sealed class LeaseKeeperTests
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+    private static readonly LockKey LockedKey = new("locks", "job"u8.ToArray());
 
     private readonly Script _script = new();
 
@@ -63,7 +64,7 @@ public sealed class LeaseKeeperTests
     {
         _script.GrantTakes = Ttl;
 
-        var granting = LeaseKeeper.GrantAsync(_script, Ttl, Ending);
+        var granting = LeaseKeeper.GrantAsync(_script, Ttl, key: null, Ending);
         (await _script.NextRenewalAsync()).SetResult(Renewal.Renewed);
 
         await using var lease = await granting;
@@ -97,9 +98,53 @@ public sealed class LeaseKeeperTests
         Assert.Equal(2, _script.Ends);
     }
 
+    [Fact]
+    public async Task A_lock_names_its_key_and_is_lost_with_the_first_renewal_that_misses_it()
+    {
+        await using var lease = await LockAsync();
+        Assert.Equal(Ttl / 4, await _script.Clock.PassPauseAsync());
+
+        (await _script.NextRenewalAsync()).SetResult(Renewal.LockGone);
+
+        await Cancellation.OfAsync(lease.Lost);
+        Assert.Equal(LockedKey, _script.GrantedFor);
+        Assert.Equal((LockedKey, 7L), _script.Checked!.Value);
+    }
+
+    [Fact]
+    public async Task A_lock_whose_key_cannot_be_checked_is_lost_and_its_lease_is_still_renewed()
+    {
+        await using var lease = await LockAsync();
+        await _script.Clock.PassPauseAsync();
+        var unconfirmed = await _script.NextRenewalAsync();
+        _script.Clock.Advance(Ttl * 0.65);
+        _script.Checked = null;
+        unconfirmed.SetResult(Renewal.Failed);
+
+        await _script.Clock.PassPauseAsync();
+        await _script.NextRenewalAsync();
+
+        Assert.True(lease.Lost.IsCancellationRequested);
+        Assert.Null(_script.Checked);
+    }
+
+    private async Task<LeaseKeeper> LockAsync()
+    {
+        var contender = new LockContender(
+            _script,
+            LockedKey,
+            Ttl,
+            (_, _) => Task.FromResult<long?>(7),
+            _ => Task.CompletedTask
+        );
+        var held = await contender.LockAsync(Ending);
+        Assert.Equal(Ttl * 0.9, await _script.Clock.NextTimerAsync());
+        return held.Lease;
+    }
+
     private async Task<LeaseKeeper> GrantAsync()
     {
-        var lease = await LeaseKeeper.GrantAsync(_script, Ttl, Ending);
+        var lease = await LeaseKeeper.GrantAsync(_script, Ttl, key: null, Ending);
         Assert.Equal(Ttl * 0.9, await _script.Clock.NextTimerAsync());
         return lease;
     }
@@ -143,13 +188,18 @@ public sealed class LeaseKeeperTests
 
         public FailureKind Failures { get; set; } = FailureKind.Final;
 
+        public LockKey? GrantedFor { get; private set; }
+
+        public (LockKey Key, long Token)? Checked { get; set; }
+
         public int Ends { get; private set; }
 
         public Task<TaskCompletionSource<Renewal>> NextRenewalAsync() =>
             _renewals.Reader.ReadAsync(Ending).AsTask().WaitAsync(Hanging.Limit, Ending);
 
-        public Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken)
+        public Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
         {
+            GrantedFor = key;
             Clock.Advance(GrantTakes);
             return Task.FromResult("lease");
         }
@@ -159,6 +209,18 @@ public sealed class LeaseKeeperTests
             var answer = new TaskCompletionSource<Renewal>(TaskCreationOptions.RunContinuationsAsynchronously);
             _renewals.Writer.TryWrite(answer);
             return answer.Task.WaitAsync(cancellationToken);
+        }
+
+        public Task<Renewal> TryRenewLockAsync(
+            string id,
+            LockKey key,
+            long token,
+            TimeSpan limit,
+            CancellationToken cancellationToken
+        )
+        {
+            Checked = (key, token);
+            return TryRenewAsync(id, limit, cancellationToken);
         }
 
         public Task EndAsync(string id, CancellationToken cancellationToken)

@@ -77,6 +77,31 @@ public sealed class LockTests(ClusterFixture fixture)
         Assert.Equal(Renewal.Ended, await calls.TryRenewAsync(lease.Id, Ttl, Ending));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_renewal_of_a_lock_notices_a_put_and_a_delete_of_its_key(bool isOlderNode)
+    {
+        var wire = new Wire { RefusesLockKeys = isOlderNode };
+        using var transport = Connect(wire);
+        var (calls, key) = (new HttpLeaseCalls(transport), new Key($"renewed/{isOlderNode} &+ä"));
+        var id = await calls.GrantAsync(Ttl, new("default", key.Bytes), Ending);
+        var token = LockHandle.TokenOf(await _keys.WithLease(id).PutAsync(key, "me", cancellationToken: Ending));
+
+        Assert.Equal(Renewal.Renewed, await RenewAsync());
+        await _keys.PutAsync(key, "me", cancellationToken: Ending);
+        Assert.Equal(Renewal.LockGone, await RenewAsync());
+        await _keys.DeleteAsync(key, Ending);
+        Assert.Equal(Renewal.LockGone, await RenewAsync());
+        await calls.EndAsync(id, Ending);
+        Assert.Equal(Renewal.Ended, await RenewAsync());
+
+        // A read would take from the rate of the API key.
+        Assert.Equal(isOlderNode, wire.Answered.Contains("GET kv", StringComparer.Ordinal));
+
+        Task<Renewal> RenewAsync() => calls.TryRenewLockAsync(id, new("default", key.Bytes), token, Ttl, Ending);
+    }
+
     [Fact]
     public async Task A_waiter_follows_the_feed_of_its_key_alone_and_gets_a_higher_token()
     {
@@ -410,6 +435,9 @@ public sealed class LockTests(ClusterFixture fixture)
 
         public Func<string, HttpResponseMessage, HttpResponseMessage> Change { get; init; } = (_, answer) => answer;
 
+        /// <summary>Whether it refuses a grant or a renewal with a key, as a node of 0.3.0 does.</summary>
+        public bool RefusesLockKeys { get; init; }
+
         /// <summary>Without the attempts that a busy cluster asked to repeat.</summary>
         public ConcurrentQueue<string> Answered { get; } = new();
 
@@ -422,6 +450,20 @@ public sealed class LockTests(ClusterFixture fixture)
         )
         {
             var name = $"{request.Method} {request.RequestUri!.AbsolutePath.Split('/')[2]}";
+            if (RefusesLockKeys && name == "POST leases")
+            {
+                var body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
+                if ((request.RequestUri.Query + body).Contains("keyspace", StringComparison.Ordinal))
+                    return new(HttpStatusCode.BadRequest)
+                    {
+                        Content = new StringContent(
+                            """{"code":"invalid_request","outcome":"notApplied"}""",
+                            Encoding.UTF8,
+                            "application/problem+json"
+                        ),
+                    };
+            }
+
             var answer = await base.SendAsync(request, cancellationToken);
             if (answer.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
                 return answer;

@@ -62,6 +62,22 @@ public sealed class LocalLockTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task The_renewal_of_a_lock_notices_that_its_key_was_deleted()
+    {
+        var calls = new NodeLeaseCalls(
+            ActivatorUtilities.CreateInstance<NodeAccess>(silo.Get<IServiceProvider>(), TimeSpan.FromSeconds(60))
+        );
+        var key = new LockKey("default", "renewed"u8.ToArray());
+        await using var lease = await silo.Db.GrantLeaseAsync(Ttl, Token);
+        var token = (long)(await _keys.With(lease).PutAsync("renewed", "me", cancellationToken: Token)).Value;
+        Assert.Equal(Renewal.Renewed, await calls.TryRenewLockAsync(lease.Id, key, token, Ttl, Token));
+
+        await _keys.DeleteAsync("renewed", cancellationToken: Token);
+
+        Assert.Equal(Renewal.LockGone, await calls.TryRenewLockAsync(lease.Id, key, token, Ttl, Token));
+    }
+
+    [Fact]
     public async Task A_watcher_sees_the_lock_go_to_a_waiter_with_a_higher_token()
     {
         var first = await _keys.LockAsync("wait", "ada", Ttl, Token);

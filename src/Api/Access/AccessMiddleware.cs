@@ -88,7 +88,7 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
                 ErrorCode.Forbidden,
                 "This route needs an API key that is not limited to keyspaces."
             );
-        return caller.TakeFromRate();
+        return permission.KeepsLeases ? caller.TakeFromLeaseRate() : caller.TakeFromRate();
     }
 
     private async ValueTask<Caller?> AuthenticateAsync(HttpContext context, bool isPage, bool admitsStale)

@@ -16,6 +16,13 @@ namespace GrainDb.Api.Access;
 /// </summary>
 internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, CancellationToken ended)
 {
+    /// <summary>A key's leases add up over time, and each is renewed again and again.</summary>
+    private const long LeaseRateFactor = 10;
+
+    private readonly RequestRate? _leaseRate = key.RequestsPerSecond is { } rate
+        ? new(rate * LeaseRateFactor, time)
+        : null;
+
     private readonly ulong _id = ulong.Parse(key.Id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
     public ApiKey Key => key;
@@ -126,6 +133,16 @@ internal sealed class Caller(ApiKey key, IApiKeyStore keys, TimeProvider time, C
             ? Failure.NotApplied(
                 ErrorCode.RateLimited,
                 $"The limit of this API key is {key.RequestsPerSecond} requests per second at each node."
+            )
+            : null;
+
+    /// <summary>The same for a renewal or an end of a lease. These have a rate of their own.</summary>
+    public Failure? TakeFromLeaseRate() =>
+        _leaseRate?.TryTake() == false
+            ? Failure.NotApplied(
+                ErrorCode.RateLimited,
+                $"The limit of this API key is {key.RequestsPerSecond * LeaseRateFactor} renewals and ends of leases "
+                    + "per second at each node. Hold fewer leases, or give them a longer ttl."
             )
             : null;
 

@@ -15,6 +15,7 @@ internal sealed record Permission(Role Role)
     public static readonly Permission Admin = new(Role.Admin);
     public static readonly Permission ScopedReader = Reader with { AdmitsScopes = true };
     public static readonly Permission ScopedWriter = Writer with { AdmitsScopes = true };
+    public static readonly Permission LeaseHolder = ScopedWriter with { KeepsLeases = true };
 
     /// <summary>For pages that are the same in every database.</summary>
     public static readonly Permission Manual = ScopedReader with { IsPage = true };
@@ -44,6 +45,9 @@ internal sealed record Permission(Role Role)
     /// and must show the outage.
     /// </summary>
     public bool AdmitsStaleKeys { get; init; }
+
+    /// <summary>Whether the route renews or ends leases. A key's other requests must not use up their rate.</summary>
+    public bool KeepsLeases { get; init; }
 
     /// <summary>Whether the route needs no key at all.</summary>
     public bool IsOpen { get; init; }

@@ -4,7 +4,7 @@ namespace GrainDb.Api.Access;
 /// A token bucket that holds the requests of one second. Unlike the framework's, it needs no timer and follows a
 /// <see cref="TimeProvider"/>.
 /// </summary>
-internal sealed class RequestRate(int perSecond, TimeProvider time)
+internal sealed class RequestRate(long perSecond, TimeProvider time)
 {
     private readonly Lock _lock = new();
     private double _used;

@@ -8,13 +8,26 @@ public sealed record LeaseBody
 {
     [Description("How long the lease lives after each renewal: 2s to 1h.")]
     public string? Ttl { get; init; }
+
+    [Description("With key or key64: the lease gets the home of this key, and survives all that the key survives.")]
+    public string? Keyspace { get; init; }
+
+    [Description("The key as text. It need not exist, and is not written.")]
+    public string? Key { get; init; }
+
+    [Description("The key as base64url.")]
+    public string? Key64 { get; init; }
 }
 
 /// <summary>A lease that was granted or renewed.</summary>
 public sealed record LeaseView(
     [property: Description("Keep it secret: every writer who has it can use and end the lease.")] string Id,
     [property: Description("How long the lease lives after each renewal.")] string Ttl
-);
+)
+{
+    [Description("Whether the key of the renewal has its version. Absent without a key, or if it could not be read.")]
+    public bool? Held { get; init; }
+}
 
 /// <summary>A lease with its keys.</summary>
 public sealed record LeaseDetails(

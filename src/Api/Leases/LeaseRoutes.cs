@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -30,19 +31,32 @@ internal static class LeaseRoutes
             .WithIdempotency()
             .WithAnswer(StatusCodes.Status201Created, "The lease is alive.", typeof(LeaseView))
             .WithResponseHeader("Location", "The lease.")
-            .WithErrors([.. Writes, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType, ErrorCode.MemoryFull]);
+            .WithErrors([
+                .. Writes,
+                ErrorCode.RequestTooLarge,
+                ErrorCode.UnsupportedMediaType,
+                ErrorCode.MemoryFull,
+                ErrorCode.KeyspaceNotFound,
+                ErrorCode.UnsupportedForFamily,
+                ErrorCode.KeyTooLarge,
+            ]);
         routes
-            .Map("POST", $"{Lease}/renew", operations.Endpoint("lease_renew", leases.RenewAsync))
+            .Map("POST", $"{Lease}/renew", operations.EndpointWithOwnRoom("lease_renew", leases.RenewAsync))
+            .Needs(Permission.LeaseHolder)
             .WithName("renewLease")
             .WithSummary("Renew a lease")
             .WithDescription("Renew at a third of the ttl. After any error but lease_ended, repeat the request.")
             .WithPath(LeasesApi.IdParameter, IdText)
+            .WithQuery(LeasesApi.KeyspaceParameter, "With a key and a version: the answer tells if this lock is held.")
+            .WithQuery(LeasesApi.KeyParameter, "The key of the lock, as text.")
+            .WithQuery(KeyRequest.Key64Parameter, "The key of the lock, as base64url.")
+            .WithQuery(LeasesApi.VersionParameter, "The version that the put of the lock returned.")
             .WithAnswer(
                 StatusCodes.Status200OK,
                 "The lease lives at least for its ttl, counted from when you sent this request.",
                 typeof(LeaseView)
             )
-            .WithErrors([.. Writes, ErrorCode.LeaseEnded]);
+            .WithErrors([.. Writes, ErrorCode.LeaseEnded, ErrorCode.KeyTooLarge]);
         routes
             .Map("GET", Lease, operations.Endpoint("lease_get", leases.GetAsync))
             .WithName("getLease")
@@ -52,7 +66,8 @@ internal static class LeaseRoutes
             .WithAnswer(StatusCodes.Status200OK, "The lease is alive.", typeof(LeaseDetails))
             .WithErrors([.. Reads, ErrorCode.LeaseEnded]);
         routes
-            .Map("DELETE", Lease, operations.Endpoint("lease_end", leases.EndAsync))
+            .Map("DELETE", Lease, operations.EndpointWithOwnRoom("lease_end", leases.EndAsync))
+            .Needs(Permission.LeaseHolder)
             .WithName("endLease")
             .WithSummary("End a lease")
             .WithDescription("Deletes its keys, one by one. Succeeds also if the lease has ended before.")

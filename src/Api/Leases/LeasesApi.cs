@@ -15,6 +15,9 @@ namespace GrainDb.Api.Leases;
 internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
 {
     public const string IdParameter = "id";
+    public const string KeyspaceParameter = "keyspace";
+    public const string KeyParameter = "key";
+    public const string VersionParameter = "version";
 
     public async ValueTask<Failure?> GrantAsync(HttpContext context)
     {
@@ -28,8 +31,14 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
             LeaseLimits.MinTimeToLive,
             LeaseLimits.MaxTimeToLive
         );
-        var stamp = RequestHash.Stamp(key, "POST /v1/leases", Duration.Format(timeToLive));
-        var lease = await store.GrantAsync(timeToLive, stamp, timeout, context.RequestAborted);
+        var home = body is { Keyspace: null, Key: null, Key64: null }
+            ? null
+            : ReadKey(context, "The JSON body", body.Keyspace, body.Key, body.Key64);
+        var subject = Duration.Format(timeToLive) + (home is null ? "" : $" {home.Keyspace}");
+        var stamp = RequestHash.Stamp(key, "POST /v1/leases", subject, home is null ? default : home.Key.Span);
+        var lease = home is null
+            ? await store.GrantAsync(timeToLive, stamp, timeout, context.RequestAborted)
+            : await store.GrantForAsync(home, timeToLive, stamp, timeout, context.RequestAborted);
         if (lease.Failure is not null)
             return lease.Failure;
         context.Response.StatusCode = StatusCodes.Status201Created;
@@ -41,8 +50,12 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
 
     public async ValueTask<Failure?> RenewAsync(HttpContext context)
     {
-        var (id, timeout) = Read(context);
-        var lease = await store.RenewAsync(id, timeout, context.RequestAborted);
+        string[] known = [KeyspaceParameter, KeyParameter, KeyRequest.Key64Parameter, VersionParameter];
+        var query = QueryParameters.Read(context, known);
+        var (id, timeout) = ReadId(context);
+        var lease = Array.Exists(known, query.Has)
+            ? await RenewLockAsync(context, query, id, timeout)
+            : await store.RenewAsync(id, timeout, context.RequestAborted);
         if (lease.Failure is null)
             await WriteAsync(context, lease);
         return lease.Failure;
@@ -74,9 +87,41 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
         return failure;
     }
 
+    private Task<LeaseResult> RenewLockAsync(HttpContext context, QueryParameters query, string id, TimeSpan timeout)
+    {
+        var key = ReadKey(
+            context,
+            "The query",
+            query.Text(KeyspaceParameter),
+            query.Text(KeyParameter),
+            query.Text(KeyRequest.Key64Parameter)
+        );
+        var text = query.Required(VersionParameter);
+        return EntityTags.TryParseVersion(text, quoted: false, out var version)
+            ? store.RenewLockAsync(id, key, version, timeout, context.RequestAborted)
+            : throw BadInput.Request(
+                $"version is '{QueryParameters.Shorten(text)}'; it must be 16 hex digits, as in results and ETag."
+            );
+    }
+
+    /// <summary>Reads the key of a lock, which the caller must be allowed to write.</summary>
+    private static LeasedKey ReadKey(HttpContext context, string where, string? keyspace, string? key, string? key64)
+    {
+        if (JsonOperands.AddressProblem(keyspace, key, key64) is { } problem)
+            throw BadInput.Request($"{where} {problem}.");
+        var address = JsonOperands.Address(keyspace!, key, key64, write: true);
+        Caller.Of(context)?.Require(address.Keyspace, address.Key, write: true);
+        return new(address.Keyspace, address.Key);
+    }
+
     private static (string Id, TimeSpan Timeout) Read(HttpContext context)
     {
         QueryParameters.Read(context);
+        return ReadId(context);
+    }
+
+    private static (string Id, TimeSpan Timeout) ReadId(HttpContext context)
+    {
         IdempotencyKey.Refuse(context.Request.Headers, "you can repeat the request without it.");
         var id = (string?)context.Request.RouteValues[IdParameter] ?? "";
         return (id, KeyRequest.ReadTimeout(context.Request.Headers));
@@ -84,7 +129,7 @@ internal sealed class LeasesApi(ILeaseStore store, ApiOptions options)
 
     private static Task WriteAsync(HttpContext context, LeaseResult lease) =>
         context.Response.WriteAsJsonAsync(
-            new LeaseView(lease.Id, Duration.Format(lease.TimeToLive)),
+            new LeaseView(lease.Id, Duration.Format(lease.TimeToLive)) { Held = lease.IsHeld },
             LeaseJson.Default.LeaseView,
             contentType: null,
             context.RequestAborted

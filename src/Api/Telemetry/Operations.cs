@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
@@ -25,11 +26,19 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
     private const int UncountedBodyBytes = 1024;
 
     private readonly TransitRoom _transit = new(options.TransitBytes / CopiesOfBody, time);
-    private int _running;
+    private readonly StrongBox<int> _running = new();
 
-    public RequestDelegate Endpoint(string name, Operation operation) => context => RunAsync(name, operation, context);
+    public RequestDelegate Endpoint(string name, Operation operation) =>
+        context => RunAsync(name, operation, _running, context);
 
-    private async Task RunAsync(string name, Operation operation, HttpContext context)
+    /// <summary>For an operation that no load of other operations may keep out. It has the limit for itself.</summary>
+    public RequestDelegate EndpointWithOwnRoom(string name, Operation operation)
+    {
+        var running = new StrongBox<int>();
+        return context => RunAsync(name, operation, running, context);
+    }
+
+    private async Task RunAsync(string name, Operation operation, StrongBox<int> running, HttpContext context)
     {
         var started = Stopwatch.GetTimestamp();
         var (wanted, taken) = (CountedBytes(context.Request.ContentLength), 0L);
@@ -37,7 +46,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
         Failure? failure;
         try
         {
-            if (Interlocked.Increment(ref _running) > options.MaxConcurrentOperations)
+            if (Interlocked.Increment(ref running.Value) > options.MaxConcurrentOperations)
             {
                 failure = Overloaded();
             }
@@ -62,7 +71,7 @@ internal sealed class Operations(ApiOptions options, ApiInstruments instruments,
         }
         finally
         {
-            Interlocked.Decrement(ref _running);
+            Interlocked.Decrement(ref running.Value);
             taken += openEnded?.Taken ?? 0;
             if (taken > 0)
                 _transit.Give(taken);

@@ -1,15 +1,23 @@
 using System.CommandLine;
+using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Leasing;
+using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Cli.Leases;
 
-internal sealed class GrantLeaseVerb : Verb
+internal sealed class GrantLeaseVerb : KeyspaceVerb
 {
     private readonly Option<TimeSpan?> _ttl = OptionTypes.Duration(
         "--ttl",
         "The lease ends this long after its last renewal: 2s to 1h."
     );
+
+    private readonly Argument<string?> _key = new("KEY")
+    {
+        Description = "The lease gets the home of this key, and survives all that the key survives.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
 
     public GrantLeaseVerb()
         : base(
@@ -22,12 +30,14 @@ internal sealed class GrantLeaseVerb : Verb
         )
     {
         _ttl.Required = true;
+        Add(_key);
         Add(_ttl);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var call = HttpLeaseCalls.Grant(context.Get(_ttl)!.Value);
+        var key = context.Get(_key) is { } text ? new LockKey(KeyspaceName(context), ToKey(context, text).Bytes) : null;
+        var call = HttpLeaseCalls.Grant(context.Get(_ttl)!.Value, key);
         var lease = await context.Connection.ReadAsync(call, cancellationToken);
         context.Output.Result(lease, lease.Text("id"));
         return ExitCode.Success;

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Client.Http;
 using GrainDb.Shared.Leasing;
@@ -11,44 +11,73 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
     public const string LeaseEnded = "lease_ended";
 
     private const string CursorCompacted = "cursor_compacted";
+    private const string InvalidRequest = "invalid_request";
+    private const string KeyspaceNotFound = "keyspace_not_found";
     private const string Route = "/v1/leases";
+    private const string RenewOperation = "renew lease";
 
     public TimeProvider Time => transport.Time;
 
     public CancellationToken Closed => transport.Disposed;
 
-    public static Call Grant(TimeSpan ttl) =>
+    public static Call Grant(TimeSpan ttl, LockKey? key) =>
         Call.Write(
                 HttpMethod.Post,
                 Route,
-                body: Encoding.UTF8.GetBytes($$"""{"ttl":"{{Durations.Format(ttl)}}"}"""),
+                body: JsonSerializer.SerializeToUtf8Bytes(
+                    new GrantDocument(
+                        Durations.Format(ttl),
+                        key?.Keyspace,
+                        key is null ? null : new Key(key.Key).ToBase64()
+                    ),
+                    LeaseJson.Default.GrantDocument
+                ),
                 mediaType: "application/json"
             )
             .Named("grant lease");
 
     public static Call Show(string id) => Call.Harmless(HttpMethod.Get, PathOf(id)).Named("show lease");
 
-    public static Call Renew(string id) => Call.WriteAgain(HttpMethod.Post, $"{PathOf(id)}/renew").Named("renew lease");
+    public static Call Renew(string id) =>
+        Call.WriteAgain(HttpMethod.Post, $"{PathOf(id)}/renew").Named(RenewOperation);
 
     public static Call End(string id) => Call.WriteAgain(HttpMethod.Delete, PathOf(id)).Named("end lease");
 
-    public async Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken) =>
-        (await transport.SendAsync(Grant(ttl), cancellationToken)).Read(LeaseJson.Default.LeaseDocument).Id;
-
-    public async Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken)
+    /// <remarks>A node of 0.3.0 refuses the key. The lease is then at home in that node's region.</remarks>
+    public async Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
     {
-        var call = Renew(id);
-        var answer = await transport.TryAsync(
-            call,
-            limit < transport.Timeout ? limit : transport.Timeout,
-            cancellationToken
-        );
-        if (answer.Failure is not { } failure)
-            return Renewal.Renewed;
-        if (failure.Code == LeaseEnded)
-            return Renewal.Ended;
-        ClientInstruments.CountRetry(call.Operation, keyspace: null, failure);
-        return Renewal.Failed;
+        var answer = await transport.SendAsync(Grant(ttl, key), cancellationToken);
+        if (key is not null && answer.Failure?.Code == InvalidRequest)
+            answer = await transport.SendAsync(Grant(ttl, key: null), cancellationToken);
+        return answer.Read(LeaseJson.Default.LeaseDocument).Id;
+    }
+
+    public async Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken) =>
+        RenewalOf(await TryAsync(Renew(id), limit, cancellationToken));
+
+    /// <remarks>A node of 0.3.0 refuses the key. The client then renews without it, and reads the key itself.</remarks>
+    public async Task<Renewal> TryRenewLockAsync(
+        string id,
+        LockKey key,
+        long token,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    )
+    {
+        var version = LockHandle.VersionOf(token);
+        var answer = await TryAsync(RenewLock(id, key, version), limit, cancellationToken);
+        if (answer.Failure?.Code == InvalidRequest)
+            answer = await TryAsync(Renew(id), limit, cancellationToken);
+        if (answer.Failure is not null)
+            return RenewalOf(answer);
+        var isHeld = answer.Read(LeaseJson.Default.LeaseDocument).Held
+            ?? await HasVersionAsync(key, version, limit, cancellationToken);
+        return isHeld switch
+        {
+            true => Renewal.Renewed,
+            false => Renewal.LockGone,
+            null => Renewal.Failed,
+        };
     }
 
     public async Task EndAsync(string id, CancellationToken cancellationToken) =>
@@ -64,11 +93,58 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
             _ => FailureKind.Final,
         };
 
+    private Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken) =>
+        transport.TryAsync(call, limit < transport.Timeout ? limit : transport.Timeout, cancellationToken);
+
+    /// <returns>Null if the key cannot be read now.</returns>
+    private async Task<bool?> HasVersionAsync(
+        LockKey key,
+        string version,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    )
+    {
+        var read = Call.Harmless(HttpMethod.Get, new Key(key.Key).PathBelow("/v1/kv", key.Keyspace));
+        var answer = await TryAsync(read, limit, cancellationToken);
+        return answer.Failure switch
+        {
+            null => answer.Version == version,
+            { Code: Failure.KeyNotFound or KeyspaceNotFound } => false,
+            _ => null,
+        };
+    }
+
+    private static Call RenewLock(string id, LockKey key, string version) =>
+        Call.WriteAgain(
+                HttpMethod.Post,
+                $"{PathOf(id)}/renew?keyspace={Uri.EscapeDataString(key.Keyspace)}"
+                    + $"&key64={new Key(key.Key).ToBase64()}&version={version}"
+            )
+            .Named(RenewOperation);
+
+    private static Renewal RenewalOf(Answer answer)
+    {
+        if (answer.Failure is not { } failure)
+            return Renewal.Renewed;
+        if (failure.Code == LeaseEnded)
+            return Renewal.Ended;
+        ClientInstruments.CountRetry(RenewOperation, keyspace: null, failure);
+        return Renewal.Failed;
+    }
+
     private static string PathOf(string id) => $"{Route}/{Uri.EscapeDataString(id)}";
 }
 
-/// <summary>A lease that was granted.</summary>
-internal sealed record LeaseDocument([property: JsonPropertyName("id")] string Id);
+/// <summary>The body of a grant.</summary>
+internal sealed record GrantDocument(string Ttl, string? Keyspace, string? Key64);
 
+/// <summary>A lease that was granted or renewed.</summary>
+internal sealed record LeaseDocument(string Id, bool? Held);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull
+)]
+[JsonSerializable(typeof(GrantDocument))]
 [JsonSerializable(typeof(LeaseDocument))]
 internal sealed partial class LeaseJson : JsonSerializerContext;

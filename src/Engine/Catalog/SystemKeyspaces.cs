@@ -62,8 +62,8 @@ internal static class SystemKeyspaces
     public static bool HasLeases(string name) =>
         name == Leases || name.StartsWith(Leases + ".", StringComparison.Ordinal);
 
-    /// <summary>The keyspace of the leases whose ids name a region, or none.</summary>
-    public static string LeasesOf(string? region) => region is null ? Leases : InRegion(Leases, region);
+    /// <summary>The keyspace of the leases whose ids have a prefix, such as a region, or none.</summary>
+    public static string LeasesOf(string? prefix) => prefix is null ? Leases : InRegion(Leases, prefix);
 
     /// <summary>One range, so that the rows of a lease change together, and a repeated grant finds its key.</summary>
     public static KeyspaceDescriptor LeasesKeyspace(string? region) =>

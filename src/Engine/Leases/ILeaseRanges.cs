@@ -1,5 +1,6 @@
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Leases;
@@ -10,6 +11,9 @@ namespace GrainDb.Engine.Leases;
 /// </summary>
 public interface ILeaseRanges
 {
+    /// <summary>The range of a key as far as this node knows; null if it knows no such keyspace.</summary>
+    RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key);
+
     /// <summary>Commits writes together: any rows in a keyspace of leases, or one key in another keyspace.</summary>
     ValueTask<WriteResult> WriteAsync(
         string keyspace,

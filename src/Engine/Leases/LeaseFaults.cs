@@ -18,6 +18,8 @@ internal static class LeaseFaults
         RemoveRowsEarly = new(),
         // A new reaper ignores the leases that have ended and still have keys.
         ForgetEnded = new(),
+        // A new reaper counts every age from zero.
+        ForgetAges = new(),
         // A put does not check at its commit that the lease is still what it has read.
         PutUnchecked = new();
 }

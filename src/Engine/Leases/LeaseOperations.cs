@@ -4,6 +4,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Leases;
@@ -55,6 +56,31 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
         return result.Failure is { } failure
             ? LeaseResult.Failed(LeaseReads.OfLease(failure))
             : Alive(id, result.Version);
+    }
+
+    /// <summary>
+    /// Renews the lease of a lock, and reads meanwhile whether its key still has a version. The renewal does not
+    /// depend on that read.
+    /// </summary>
+    public async Task<LeaseResult> RenewLockAsync(
+        string keyspace,
+        string id,
+        LeasedKey key,
+        Timestamp version,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var renewing = RenewAsync(keyspace, id, budget, cancellationToken);
+        var read = await ranges.ReadAsync(key.Keyspace, key.Key, budget, cancellationToken);
+        return await renewing with
+        {
+            IsHeld =
+                read.Failure is null ? read.Found && read.Version == version
+                : LeaseReads.IsKeyspaceGone(read.Failure) ? false
+                : null,
+        };
     }
 
     /// <summary>Reads a lease with the keys that still belong to it, by keyspace and key.</summary>
@@ -132,10 +158,9 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
         if (list.Failure is not null)
             return list.Failure;
 
-        // A keyspace that is unavailable must not keep the keys of the others.
+        // A range that is unavailable takes all the time, and must not keep the keys of the others.
         var failures = await Task.WhenAll(
-            list.Rows.GroupBy(row => LeaseRows.KeyOf(row).Keyspace, StringComparer.Ordinal)
-                .Select(rows => DeleteKeysAsync(rows, budget, cancellationToken))
+            list.Rows.GroupBy(RangeOf).Select(rows => DeleteKeysAsync(rows, budget, cancellationToken))
         );
         if (Array.Find(failures, each => each is not null) is { } failure && !LeaseFaults.RemoveRowsEarly)
             return failure;
@@ -143,6 +168,13 @@ public sealed class LeaseOperations(ILeaseRanges ranges)
         return (await ranges.WriteAsync(lease.Keyspace, rest, idempotency: null, budget, cancellationToken)).Failure;
     }
 
+    private RangeId? RangeOf(ScanItem row)
+    {
+        var (keyspace, key) = LeaseRows.KeyOf(row);
+        return ranges.RangeOf(keyspace, key);
+    }
+
+    /// <summary>Deletes keys of one range, until one fails.</summary>
     private async Task<Failure?> DeleteKeysAsync(
         IEnumerable<ScanItem> rows,
         TimeBudget budget,

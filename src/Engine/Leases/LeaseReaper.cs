@@ -12,11 +12,13 @@ internal readonly record struct Reaping(LeaseRows Lease, Timestamp Renewal);
 
 /// <summary>
 /// Decides when the leases of one range end. Pure: it gets what the range's leader has read, and the time of that
-/// leader's monotonic clock. Each leadership has a new one.
+/// leader's monotonic clock. Each leadership has a new one, which continues from the <see cref="LeaseAges"/> that the
+/// earlier ones have logged.
 /// <para>
-/// A lease is overdue when the range has taken renewals for a whole time to live since the reaper learned of the last
-/// one, which is after its commit. So no lease ends early, whatever any wall clock shows, and a new leader waits one
-/// time to live. After an outage, holders have a grace to find the database again.
+/// The age of a lease is the time for which the range has taken renewals since a reaper learned of the last one, which
+/// is after its commit. A lease is overdue at the age of its time to live. So no lease ends early, whatever any wall
+/// clock shows. After an outage, holders have a grace to find the database again. However many outages there are, a
+/// lease ends when it is overdue by one grace.
 /// </para>
 /// </summary>
 internal sealed class LeaseReaper
@@ -28,8 +30,7 @@ internal sealed class LeaseReaper
     public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The grace after an outage is the time to live, but at most this. Otherwise a node that stands still for a second
-    /// in each hour would never end a lease of an hour.
+    /// The grace after an outage is the time to live, but at most this.
     /// </summary>
     public static readonly TimeSpan LongestGrace = TimeSpan.FromSeconds(10);
 
@@ -45,23 +46,31 @@ internal sealed class LeaseReaper
     private TimeSpan _lastLook;
     private TimeSpan _servingSince;
 
+    /// <summary>For how long the range had taken renewals at the last look, since this reaper began.</summary>
+    private TimeSpan _served;
+
     /// <summary>The leases that have rows, also those that have ended.</summary>
     public int Count => _leases.Count;
 
+    /// <summary>Whether a lease is alive.</summary>
+    public bool HasLiving => _leases.Values.Any(known => !known.HasEnded);
+
     /// <summary>Notes a grant or a renewal. One that is known already changes nothing.</summary>
-    public void NoteRenewal(LeaseRows lease, Timestamp version, TimeSpan now)
+    /// <param name="lease">The lease.</param>
+    /// <param name="version">The version of the renewal.</param>
+    /// <param name="now">The monotonic time.</param>
+    /// <param name="age">What earlier reapers have counted of it.</param>
+    public void NoteRenewal(LeaseRows lease, Timestamp version, TimeSpan now, TimeSpan age)
     {
-        if (_leases.TryGetValue(lease, out var known) && (known.HasEnded || version <= known.Renewal))
-            return;
-        var timeToLive = lease.TimeToLive;
-        _leases[lease] = new(version, Min(timeToLive, LongestGrace), now + timeToLive);
+        if (!_leases.TryGetValue(lease, out var known) || (!known.HasEnded && version > known.Renewal))
+            _leases[lease] = new(version, lease.TimeToLive, ServedAt(now) - age, NotBefore: now);
     }
 
     /// <summary>Notes that a lease has ended, and may have keys left.</summary>
     public void NoteEnded(LeaseRows lease, TimeSpan now)
     {
         if (!_leases.TryGetValue(lease, out var known) || !known.HasEnded)
-            _leases[lease] = new(Timestamp.Zero, TimeSpan.Zero, now + RetryPause);
+            _leases[lease] = new(Timestamp.Zero, TimeSpan.Zero, _served, now + RetryPause);
     }
 
     /// <summary>Notes that the last row of a lease is gone.</summary>
@@ -81,25 +90,24 @@ internal sealed class LeaseReaper
     public void NoteStopped(LeaseRows lease, TimeSpan now)
     {
         _running.Remove(lease);
-        if (_leases.TryGetValue(lease, out var known) && known.Due < now + RetryPause)
-            _leases[lease] = known with { Due = now + RetryPause };
+        if (_leases.TryGetValue(lease, out var known))
+            _leases[lease] = known with { NotBefore = now + RetryPause };
     }
 
     /// <summary>
     /// Call this when the range takes renewals, and all that it has committed is noted. Returns the work to begin, the
-    /// longest overdue first, so that leases whose keys cannot be deleted do not keep others waiting.
+    /// longest waiting first, so that leases whose keys cannot be deleted do not keep others waiting.
     /// </summary>
     public List<Reaping> Look(TimeSpan now)
     {
-        if ((!_isServing || now - _lastLook > LongestGap) && !LeaseFaults.NoGrace)
-            Resume(now);
-        (_isServing, _lastLook) = (true, now);
-        var served = LeaseFaults.NoGrace ? TimeSpan.MaxValue : now - _servingSince;
+        if (!HasServedUntil(now))
+            _servingSince = now;
+        (_served, _isServing, _lastLook) = (ServedAt(now), true, now);
         List<Reaping> due =
         [
             .. _leases
-                .Where(each => each.Value.Due <= now && each.Value.Grace <= served && !_running.Contains(each.Key))
-                .OrderBy(each => each.Value.Due)
+                .Where(each => IsDue(each.Value, now) && !_running.Contains(each.Key))
+                .OrderByDescending(each => Min(Overdue(each.Value), now - each.Value.NotBefore))
                 .Take(MaxRunning - _running.Count)
                 .Select(each => new Reaping(each.Key, each.Value.Renewal)),
         ];
@@ -107,20 +115,31 @@ internal sealed class LeaseReaper
         return due;
     }
 
-    /// <summary>The time since the last look counts against no lease.</summary>
-    private void Resume(TimeSpan now)
+    /// <summary>The ages of the living leases at the last look.</summary>
+    public LeaseAges Ages() =>
+        LeaseAges.Of(
+            _leases.Values.Where(known => !known.HasEnded).Select(known => (known.Renewal, _served - known.SeenAt))
+        );
+
+    private bool HasServedUntil(TimeSpan now) => LeaseFaults.NoGrace || (_isServing && now - _lastLook <= LongestGap);
+
+    private TimeSpan ServedAt(TimeSpan now) => HasServedUntil(now) ? _served + (now - _lastLook) : _served;
+
+    private TimeSpan Overdue(Known known) => _served - known.SeenAt - known.TimeToLive;
+
+    private bool IsDue(Known known, TimeSpan now)
     {
-        _servingSince = now;
-        foreach (var (lease, known) in _leases.Where(each => !each.Value.HasEnded).ToList())
-            _leases[lease] = known with { Due = Min(known.Due + (now - _lastLook), now + lease.TimeToLive) };
+        var (overdue, grace) = (Overdue(known), Min(known.TimeToLive, LongestGrace));
+        return known.NotBefore <= now && overdue >= TimeSpan.Zero && (now - _servingSince >= grace || overdue >= grace);
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     /// <param name="Renewal">The last renewal; zero if the lease has ended.</param>
-    /// <param name="Grace">How long the range must have served without an outage.</param>
-    /// <param name="Due">Nothing is done before this time.</param>
-    private readonly record struct Known(Timestamp Renewal, TimeSpan Grace, TimeSpan Due)
+    /// <param name="TimeToLive">Zero if it has ended.</param>
+    /// <param name="SeenAt">The served time at which a reaper learned of the renewal.</param>
+    /// <param name="NotBefore">Nothing is done before this monotonic time.</param>
+    private readonly record struct Known(Timestamp Renewal, TimeSpan TimeToLive, TimeSpan SeenAt, TimeSpan NotBefore)
     {
         public bool HasEnded => Renewal.IsZero;
     }

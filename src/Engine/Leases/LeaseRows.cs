@@ -12,6 +12,7 @@ namespace GrainDb.Engine.Leases;
 /// lease/ended/{name}    empty; replaces the row above until the keys are gone
 /// key/{name}            empty; exists while the lease is alive, and is written when its set of keys changes
 /// key/{name}/{digest}   the keyspace, a slash and the key; has or names the version of that key
+/// served                one for all leases: their <see cref="LeaseAges"/>
 /// </code>
 /// Transactions touch only <c>key/</c>. So one that is undecided delays neither a renewal nor the reaper's reads.
 /// </summary>
@@ -33,6 +34,8 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
 
     /// <summary>The name that operators see, and that the versions of its keys store.</summary>
     internal string Digest => LeaseDigest.Of(Keyspace, Name);
+
+    internal static ReadOnlyMemory<byte> Served { get; } = "served"u8.ToArray();
 
     internal byte[] Alive => Encoding.ASCII.GetBytes(AlivePrefix + Name);
 

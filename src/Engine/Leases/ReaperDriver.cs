@@ -27,7 +27,11 @@ public sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRan
     private readonly LeaseReaper _reaper = new();
     private readonly LeaseOperations _operations = new(ranges);
     private readonly List<(LeaseRows Lease, Task<Reaped> Work)> _running = [];
+    private readonly AgesLog _log = new(keyspace, leader.History, ranges, time);
     private readonly long _began = time.GetTimestamp();
+
+    /// <summary>What earlier reapers have counted; null until it is read.</summary>
+    private LeaseAges? _inherited;
 
     /// <summary>The reaper knows all commits up to this timestamp; zero before the first scan.</summary>
     private Timestamp _known;
@@ -47,8 +51,17 @@ public sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRan
             return round;
         }
 
-        foreach (var reaping in _reaper.Look(Now))
-            _running.Add((reaping.Lease, ReapAsync(reaping, cancellationToken)));
+        if (_log.ShowsOutage(Now))
+        {
+            _reaper.NoteOutage();
+        }
+        else
+        {
+            foreach (var reaping in _reaper.Look(Now))
+                _running.Add((reaping.Lease, ReapAsync(reaping, cancellationToken)));
+        }
+
+        _log.Write(_reaper, Now, WorkTimeout, cancellationToken);
         return round;
     }
 
@@ -94,6 +107,8 @@ public sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRan
     private async Task<bool> ScanAsync(CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(time, WorkTimeout);
+        if ((_inherited ??= await _log.ReadAsync(budget, cancellationToken)) is null)
+            return false;
         var scan = await ranges.ScanAllAsync(
             keyspace,
             LeaseRows.StatePrefix.ToArray(),
@@ -122,7 +137,12 @@ public sealed class ReaperDriver(string keyspace, ILeaseLeader leader, ILeaseRan
         if (hasEnded)
             _reaper.NoteEnded(lease, now);
         else
-            _reaper.NoteRenewal(lease, version, now);
+            _reaper.NoteRenewal(
+                lease,
+                version,
+                now,
+                LeaseFaults.ForgetAges ? TimeSpan.Zero : _inherited!.AgeOf(version)
+            );
     }
 
     /// <summary>Runs beside the rounds, so it must not touch the reaper, which reads its effects.</summary>

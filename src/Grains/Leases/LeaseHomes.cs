@@ -1,17 +1,20 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Grains.Leases;
 
 /// <summary>
-/// Where leases are. The id decides the keyspace for good: each further linked region has its own, and all other leases
-/// are in <c>system.leases</c>. The first grant creates the keyspace, so a database without leases pays nothing.
+/// Where leases are. The id decides the keyspace for good: a plain grant takes that of its node's region, and a grant
+/// for a key takes one beside that key. The first grant creates the keyspace, so a database without leases pays
+/// nothing.
 /// </summary>
 internal sealed class LeaseHomes(
     NodeOptions node,
@@ -24,34 +27,40 @@ internal sealed class LeaseHomes(
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private Task<Failure?> _creating = Task.FromResult<Failure?>(null);
+    private readonly Dictionary<string, Task<Failure?>> _creating = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The region that this node's grants name; null for none. Regions that share one Orleans cluster cannot go on
-    /// alone, so they need no leases of their own.
+    /// The home of this node's plain grants. Regions that share one Orleans cluster cannot go on alone, so they need
+    /// no leases of their own.
     /// </summary>
-    public string? OwnRegion =>
-        live.HasRemoteNodes
-        && !node.IsWitness
-        && meta.Current is { } snapshot
-        && snapshot.Regions.ElementAtOrDefault(0) != node.Region
-            ? node.Region
-            : null;
+    public LeaseHome Own =>
+        LeaseHome.OfRegion(
+            live.HasRemoteNodes
+            && !node.IsWitness
+            && meta.Current is { } snapshot
+            && snapshot.Regions.ElementAtOrDefault(0) != node.Region
+                ? node.Region
+                : null
+        );
+
+    /// <summary>The home of a lease for a key; null if this node knows no such strong keyspace.</summary>
+    public LeaseHome? Of(LeasedKey key) =>
+        meta.Current is { } snapshot ? LeaseHome.OfKey(snapshot, key.Keyspace, key.Key.Span) : null;
 
     /// <summary>The keyspace of a lease with a valid id. It may not exist.</summary>
     public static string KeyspaceOf(string id) => SystemKeyspaces.LeasesOf(LeaseId.RegionOf(id));
 
-    /// <summary>Creates the keyspace for a region's leases, unless it exists.</summary>
+    /// <summary>Creates the keyspace of a home, unless it exists.</summary>
     /// <returns>Null if it exists now.</returns>
-    public async ValueTask<Failure?> EnsureAsync(string? region, TimeBudget budget, CancellationToken cancellationToken)
+    public async ValueTask<Failure?> EnsureAsync(LeaseHome home, TimeBudget budget, CancellationToken cancellationToken)
     {
-        var name = SystemKeyspaces.LeasesOf(region);
+        var name = home.Keyspace.Name;
         while (meta.Current?.FindActive(name) is null)
         {
             Failure? failure;
             try
             {
-                failure = await CreateOnceAsync(region).WaitAsync(budget.Left, time, cancellationToken);
+                failure = await CreateOnceAsync(home.Keyspace).WaitAsync(budget.Left, time, cancellationToken);
             }
             catch (TimeoutException)
             {
@@ -72,18 +81,19 @@ internal sealed class LeaseHomes(
     }
 
     /// <summary>All grants that arrive meanwhile share one attempt.</summary>
-    private Task<Failure?> CreateOnceAsync(string? region)
+    private Task<Failure?> CreateOnceAsync(KeyspaceDescriptor keyspace)
     {
         lock (_gate)
-            return _creating.IsCompleted ? _creating = Task.Run(() => CreateAsync(region)) : _creating;
+            return _creating.GetValueOrDefault(keyspace.Name) is { IsCompleted: false } running
+                ? running
+                : _creating[keyspace.Name] = Task.Run(() => CreateAsync(keyspace));
     }
 
-    private async Task<Failure?> CreateAsync(string? region)
+    private async Task<Failure?> CreateAsync(KeyspaceDescriptor keyspace)
     {
         // The default keyspace is created only while the database has no other.
         if (meta.Current is not { Catalog.IsFresh: false })
             return Unavailable("the database is being created");
-        var keyspace = SystemKeyspaces.LeasesKeyspace(region);
         try
         {
             if (meta.CutOffFailure is { } refused)

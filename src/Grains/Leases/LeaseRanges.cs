@@ -20,6 +20,9 @@ internal sealed class LeaseRanges(
     RangeCalls calls
 ) : ILeaseRanges
 {
+    public RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key) =>
+        meta.Current?.FindActive(keyspace) is { } map ? map.Find(map.RoutingKeyOf(key).Span).Id : null;
+
     public ValueTask<WriteResult> WriteAsync(
         string keyspace,
         KeyWrite[] writes,

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
@@ -32,23 +33,61 @@ internal sealed class LeaseStore(
         time
     );
 
-    /// <remarks>The ranges of leases refuse nothing for lack of memory, so that live leases can be renewed.</remarks>
-    public async Task<LeaseResult> GrantAsync(
+    public Task<LeaseResult> GrantAsync(
+        TimeSpan timeToLive,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => GrantInAsync(homes.Own, timeToLive, idempotency, new(time, timeout), cancellationToken);
+
+    public async Task<LeaseResult> GrantForAsync(
+        LeasedKey key,
         TimeSpan timeToLive,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
-        var (budget, region) = (new TimeBudget(time, timeout), homes.OwnRegion);
-        var refusal = LeaseLimits.Check(timeToLive)
-            ?? storage.Memory.RefusalFrom(MemoryLevel.Full)
-            ?? await homes.EnsureAsync(region, budget, cancellationToken);
-        if (refusal is not null)
-            return LeaseResult.Failed(refusal);
-        var id = LeaseId.New(region, timeToLive);
-        return await _operations.GrantAsync(LeaseHomes.KeyspaceOf(id), id, idempotency, budget, cancellationToken);
+        var budget = new TimeBudget(time, timeout);
+        if (homes.Of(key) is not { } home)
+        {
+            // The read refreshes this node's catalog, and tells what is wrong with the keyspace.
+            var read = await ranges.ReadAsync(key.Keyspace, key.Key, budget, cancellationToken);
+            if (read.Failure is { Code: ErrorCode.UnsupportedForFamily } eventual)
+                return LeaseResult.Failed(
+                    eventual with
+                    {
+                        Detail = "only keys of strong keyspaces can belong to a lease",
+                    }
+                );
+            if (homes.Of(key) is not { } found)
+                return LeaseResult.Failed(
+                    read.Failure
+                        ?? Failure.NotApplied(ErrorCode.Unavailable, $"keyspace '{key.Keyspace}' has just changed")
+                );
+            home = found;
+        }
+
+        return await GrantInAsync(home, timeToLive, idempotency, budget, cancellationToken);
     }
+
+    public async Task<LeaseResult> RenewLockAsync(
+        string id,
+        LeasedKey key,
+        Timestamp version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        LeaseId.Check(id) is { } refusal
+            ? LeaseResult.Failed(refusal)
+            : await _operations.RenewLockAsync(
+                LeaseHomes.KeyspaceOf(id),
+                id,
+                key,
+                version,
+                new(time, timeout),
+                cancellationToken
+            );
 
     public async Task<LeaseResult> RenewAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
         LeaseId.Check(id) is { } refusal
@@ -87,6 +126,24 @@ internal sealed class LeaseStore(
         Check(request) is { } refusal
             ? TransactResult.Failed(refusal)
             : await _writes.TransactAsync(request, new(time, timeout), cancellationToken);
+
+    /// <remarks>The ranges of leases refuse nothing for lack of memory, so that live leases can be renewed.</remarks>
+    private async Task<LeaseResult> GrantInAsync(
+        LeaseHome home,
+        TimeSpan timeToLive,
+        IdempotencyStamp? idempotency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var refusal = LeaseLimits.Check(timeToLive)
+            ?? storage.Memory.RefusalFrom(MemoryLevel.Full)
+            ?? await homes.EnsureAsync(home, budget, cancellationToken);
+        if (refusal is not null)
+            return LeaseResult.Failed(refusal);
+        var id = LeaseId.New(home.Prefix, timeToLive);
+        return await _operations.GrantAsync(home.Keyspace.Name, id, idempotency, budget, cancellationToken);
+    }
 
     /// <summary>The transaction runs with the rights of the database, so this checks those of a client.</summary>
     private Failure? Check(TransactRequest request) =>

@@ -79,7 +79,10 @@ internal sealed partial class LeaseSupervisor(
         {
             if (local.Find(range.Id) is { IsStopped: false } leader && !reapers.ContainsKey(leader))
             {
-                var driver = new ReaperDriver(range.Keyspace, new LocalLeader(leader), ranges, Time);
+                // A restore creates the keyspace anew, and a failover or recovery gives its range a successor.
+                var created = _found.Of!.FindActive(range.Keyspace)!.Keyspace.CreatedAt;
+                var history = new UInt128(created.Value, (ulong)range.Id.Value);
+                var driver = new ReaperDriver(range.Keyspace, new LocalLeader(leader, history), ranges, Time);
                 reapers[leader] = (driver, ReapAsync(leader, driver, stopping));
             }
         }
@@ -120,7 +123,7 @@ internal sealed partial class LeaseSupervisor(
     [LoggerMessage(2701, LogLevel.Error, "range {Range}: the reaper of leases failed, and begins again")]
     private static partial void Failed(ILogger logger, Exception exception, RangeId range);
 
-    private sealed class LocalLeader(RangeLeader leader) : ILeaseLeader
+    private sealed class LocalLeader(RangeLeader leader, UInt128 history) : ILeaseLeader
     {
         /// <summary>Far more than a range renews in a round.</summary>
         private const int MaxChanges = 20_000;
@@ -129,6 +132,8 @@ internal sealed partial class LeaseSupervisor(
         private static readonly byte[] End = ScanQuery.EndOfPrefix(Start)!.Value.ToArray();
 
         public bool TakesRenewals => leader is { HasLease: true, FullReason: null };
+
+        public UInt128 History => history;
 
         public ValueTask<RangeChangesResult> ChangesAsync(Timestamp after, CancellationToken cancellationToken) =>
             leader.ChangesAsync(

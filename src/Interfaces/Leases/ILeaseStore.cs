@@ -28,8 +28,37 @@ public interface ILeaseStore
         CancellationToken cancellationToken
     );
 
+    /// <summary>
+    /// Grants a lease that survives all that a key survives: it gets that key's home. The key need not exist, and is
+    /// not written.
+    /// </summary>
+    /// <param name="key">A key of a strong keyspace.</param>
+    /// <param name="timeToLive">As for <see cref="GrantAsync"/>.</param>
+    /// <param name="idempotency">Lets a repeated request get the same lease; null for none.</param>
+    /// <param name="timeout">Limit for the whole operation.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
+    Task<LeaseResult> GrantForAsync(
+        LeasedKey key,
+        TimeSpan timeToLive,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => GrantAsync(timeToLive, idempotency, timeout, cancellationToken);
+
     /// <summary>Lets a lease live for its time to live from now. It is safe to repeat.</summary>
     Task<LeaseResult> RenewAsync(string id, TimeSpan timeout, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Renews as <see cref="RenewAsync"/> does, and tells in <see cref="LeaseResult.IsHeld"/> whether the key of a lock
+    /// still has a version.
+    /// </summary>
+    Task<LeaseResult> RenewLockAsync(
+        string id,
+        LeasedKey key,
+        Timestamp version,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RenewAsync(id, timeout, cancellationToken);
 
     /// <summary>Reads a lease with its keys.</summary>
     Task<LeaseResult> FindAsync(string id, TimeSpan timeout, CancellationToken cancellationToken);

@@ -10,7 +10,7 @@ namespace GrainDb.Interfaces.Leases;
 /// <summary>
 /// Ids of leases: 32 hex digits. The first six are the time to live in milliseconds, so that a renewal needs no read.
 /// The other 104 bits are random. Like that of a saga, the id of a lease in a further region begins with that region
-/// and a colon.
+/// and a colon. A lease that was granted for a key can have another name there, such as <c>us.region</c>.
 /// </summary>
 public static class LeaseId
 {
@@ -47,7 +47,7 @@ public static class LeaseId
                 $"the lease is no id that a grant returned: {Digits} hex digits, perhaps after a region and a colon"
             );
 
-    /// <summary>Returns the region that an id names; null if it names none.</summary>
+    /// <summary>Returns what an id has before its colon, usually a region; null if it has no colon.</summary>
     public static string? RegionOf(string id) => SagaId.RegionOf(id);
 
     /// <summary>Returns the time to live of a valid id.</summary>

@@ -31,6 +31,11 @@ public sealed record LeaseResult : IFailable<LeaseResult>
     /// <summary>Its keys. Only <see cref="ILeaseStore.FindAsync"/> fills them in.</summary>
     public IReadOnlyList<LeasedKey> Keys { get; init; } = [];
 
+    /// <summary>
+    /// Whether the key of <see cref="ILeaseStore.RenewLockAsync"/> has its version; null if it could not be read.
+    /// </summary>
+    public bool? IsHeld { get; init; }
+
     /// <summary>Whether a grant with the same idempotency key took effect earlier. This is then its lease.</summary>
     public bool IsRepeated { get; init; }
 

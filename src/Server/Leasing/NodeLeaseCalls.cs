@@ -1,4 +1,6 @@
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Leases;
 using GrainDb.Shared.Leasing;
 
 namespace GrainDb.Server.Leasing;
@@ -10,30 +12,44 @@ internal sealed class NodeLeaseCalls(NodeAccess node) : ILeaseCalls
 
     public CancellationToken Closed => node.Stopped;
 
-    public async Task<string> GrantAsync(TimeSpan ttl, CancellationToken cancellationToken)
+    public async Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
     {
         var result = await node.RunAsync(
-            async () => await node.Leases.GrantAsync(ttl, idempotency: null, node.Timeout, cancellationToken),
+            async () =>
+                key is null
+                    ? await node.Leases.GrantAsync(ttl, idempotency: null, node.Timeout, cancellationToken)
+                    : await node.Leases.GrantForAsync(Of(key), ttl, idempotency: null, node.Timeout, cancellationToken),
             cancellationToken
         );
         return NodeAccess.Require(result).Id;
     }
 
-    public async Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken)
-    {
-        ObjectDisposedException.ThrowIf(node.HasStopped, typeof(LocalDatabase));
-        var timeout = limit < node.Timeout ? limit : node.Timeout;
-        var result = await node.RunAsync(
-            async () => await node.Leases.RenewAsync(id, timeout, cancellationToken),
-            cancellationToken
+    public async Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken) =>
+        RenewalOf(
+            await RenewAsync(
+                timeout => node.Leases.RenewAsync(id, timeout, cancellationToken),
+                limit,
+                cancellationToken
+            )
         );
-        return result.Failure switch
+
+    public async Task<Renewal> TryRenewLockAsync(
+        string id,
+        LockKey key,
+        long token,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    ) =>
+        await RenewAsync(
+            timeout => node.Leases.RenewLockAsync(id, Of(key), new Timestamp((ulong)token), timeout, cancellationToken),
+            limit,
+            cancellationToken
+        ) switch
         {
-            null => Renewal.Renewed,
-            { Code: ErrorCode.LeaseEnded } => Renewal.Ended,
-            _ => Renewal.Failed,
+            { Failure: null, IsHeld: false } => Renewal.LockGone,
+            { Failure: null, IsHeld: null } => Renewal.Failed,
+            var result => RenewalOf(result),
         };
-    }
 
     public async Task EndAsync(string id, CancellationToken cancellationToken)
     {
@@ -55,4 +71,24 @@ internal sealed class NodeLeaseCalls(NodeAccess node) : ILeaseCalls
             { Retryable: true } or { Outcome: Outcome.Unknown } when !node.HasStopped => FailureKind.Temporary,
             _ => FailureKind.Final,
         };
+
+    private Task<LeaseResult> RenewAsync(
+        Func<TimeSpan, Task<LeaseResult>> renew,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    )
+    {
+        ObjectDisposedException.ThrowIf(node.HasStopped, typeof(LocalDatabase));
+        return node.RunAsync(async () => await renew(limit < node.Timeout ? limit : node.Timeout), cancellationToken);
+    }
+
+    private static Renewal RenewalOf(LeaseResult result) =>
+        result.Failure switch
+        {
+            null => Renewal.Renewed,
+            { Code: ErrorCode.LeaseEnded } => Renewal.Ended,
+            _ => Renewal.Failed,
+        };
+
+    private static LeasedKey Of(LockKey key) => new(key.Keyspace, key.Key);
 }

@@ -7,10 +7,15 @@ namespace GrainDb.Shared.Leasing;
 /// <remarks>
 /// It goes on renewing after <see cref="Lost"/>, until the database says that the lease has ended. So an outage costs
 /// the holder no keys, and its lock stays taken while its work winds down.
+/// <para>
+/// A lock can also go while its lease lives: somebody deletes its key, or a failover loses the put. So each renewal of
+/// a lock checks the key, and counts only if the key was found unchanged.
+/// </para>
 /// </remarks>
 internal sealed class LeaseKeeper : IAsyncDisposable
 {
     private readonly ILeaseCalls _calls;
+    private readonly LockKey? _lock;
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lazy<Task> _ending;
@@ -22,9 +27,12 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     /// <summary>When the last acknowledged renewal, or the grant, was sent.</summary>
     private long _sentAt;
 
-    private LeaseKeeper(ILeaseCalls calls, string id, TimeSpan ttl, long sentAt)
+    /// <summary>The version of the lock's key; zero until the lock is taken.</summary>
+    private long _token;
+
+    private LeaseKeeper(ILeaseCalls calls, string id, TimeSpan ttl, LockKey? key, long sentAt)
     {
-        (_calls, Id, Ttl, _sentAt) = (calls, id, ttl, sentAt);
+        (_calls, Id, Ttl, _lock, _sentAt) = (calls, id, ttl, key, sentAt);
         _ending = new(EndAsync);
         _closed = calls.Closed;
         _closing = _closed.UnsafeRegister(_ => Lose(), state: null);
@@ -58,32 +66,38 @@ internal sealed class LeaseKeeper : IAsyncDisposable
     /// <summary>The last tenth is for clocks that run at different rates, and for the holder to stop.</summary>
     private TimeSpan TrustedFor => Ttl * 0.9;
 
+    /// <summary>A lock has a quarter, so that the answer that tells of its loss arrives within a third.</summary>
+    private TimeSpan RenewalInterval => _lock is null ? Ttl / 3 : Ttl / 4;
+
+    /// <summary>Grants a lease. The key is that of the lock which it is for, or null.</summary>
     public static async Task<LeaseKeeper> GrantAsync(
         ILeaseCalls calls,
         TimeSpan ttl,
+        LockKey? key,
         CancellationToken cancellationToken
     )
     {
         var sentAt = calls.Time.GetTimestamp();
-        var id = await calls.GrantAsync(ttl, cancellationToken);
+        var id = await calls.GrantAsync(ttl, key, cancellationToken);
 
         // A grant that waited for a failover would be lost from the start, although its lease is new.
         var answeredAt = calls.Time.GetTimestamp();
         if (
-            calls.Time.GetElapsedTime(sentAt, answeredAt) >= RenewalInterval(ttl)
+            calls.Time.GetElapsedTime(sentAt, answeredAt) >= ttl / 3
             && await calls.TryRenewAsync(id, AttemptLimit(ttl), cancellationToken) == Renewal.Renewed
         )
             sentAt = answeredAt;
-        return new(calls, id, ttl, sentAt);
+        return new(calls, id, ttl, key, sentAt);
     }
+
+    /// <summary>From now on, the lease is lost when the key of its lock has another version than this.</summary>
+    public void NoteLocked(long token) => Volatile.Write(ref _token, token);
 
     /// <summary>Cancels <see cref="Lost"/>. Its callbacks run in the thread pool, where they delay nothing.</summary>
     public void Lose() => _ = _lost.CancelAsync();
 
     /// <summary>Ends the lease. It never throws, and repeats a temporary failure in the background.</summary>
     public ValueTask DisposeAsync() => new(_ending.Value);
-
-    private static TimeSpan RenewalInterval(TimeSpan ttl) => ttl / 3;
 
     /// <summary>Leaves time for a second attempt before the lease is lost, because a node may hang.</summary>
     private static TimeSpan AttemptLimit(TimeSpan ttl) => ttl / 4;
@@ -99,11 +113,14 @@ internal sealed class LeaseKeeper : IAsyncDisposable
         {
             for (var failures = 0; ; )
             {
-                var pause = failures == 0 ? Left(RenewalInterval(Ttl)) : Backoff.After(failures - 1, Ttl / 10);
+                var pause = failures == 0 ? Left(RenewalInterval) : Backoff.After(failures - 1, Ttl / 10);
                 await Task.Delay(pause, time, disposed);
                 var sentAt = time.GetTimestamp();
-                switch (await _calls.TryRenewAsync(Id, AttemptLimit(Ttl), disposed))
+                switch (await TryRenewAsync(disposed))
                 {
+                    case Renewal.LockGone:
+                        Lose();
+                        goto case Renewal.Renewed;
                     case Renewal.Renewed:
                         failures = 0;
                         Volatile.Write(ref _sentAt, sentAt);
@@ -128,6 +145,12 @@ internal sealed class LeaseKeeper : IAsyncDisposable
             await _deadline.DisposeAsync();
         }
     }
+
+    /// <summary>After a loss the key no longer matters, and must not delay the renewals.</summary>
+    private Task<Renewal> TryRenewAsync(CancellationToken cancellationToken) =>
+        _lock is not null && Volatile.Read(ref _token) is not 0 and var token && !_lost.IsCancellationRequested
+            ? _calls.TryRenewLockAsync(Id, _lock, token, AttemptLimit(Ttl), cancellationToken)
+            : _calls.TryRenewAsync(Id, AttemptLimit(Ttl), cancellationToken);
 
     private async Task EndAsync()
     {

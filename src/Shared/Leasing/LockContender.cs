@@ -7,11 +7,13 @@ internal sealed record HeldLock(LeaseKeeper Lease, long Token);
 
 /// <summary>Competes for one lock: a key that belongs to a lease, and is created only if it does not exist.</summary>
 /// <param name="calls">Reaches the database.</param>
+/// <param name="key">The key of the lock.</param>
 /// <param name="ttl">Of each lease; null for the default.</param>
 /// <param name="tryAdd">Creates the key with a lease's id, and returns its version; null if it exists.</param>
 /// <param name="waitUntilFree">Returns when the key does not exist.</param>
 internal sealed class LockContender(
     ILeaseCalls calls,
+    LockKey key,
     TimeSpan? ttl,
     Func<string, CancellationToken, Task<long?>> tryAdd,
     Func<CancellationToken, Task> waitUntilFree
@@ -25,12 +27,15 @@ internal sealed class LockContender(
     /// </summary>
     public async Task<HeldLock?> TryLockAsync(CancellationToken cancellationToken)
     {
-        var lease = await LeaseKeeper.GrantAsync(calls, ttl ?? DefaultTtl, cancellationToken);
+        var lease = await LeaseKeeper.GrantAsync(calls, ttl ?? DefaultTtl, key, cancellationToken);
         long? token = null;
         try
         {
             token = await tryAdd(lease.Id, cancellationToken);
-            return token is null ? null : new(lease, token.Value);
+            if (token is null)
+                return null;
+            lease.NoteLocked(token.Value);
+            return new(lease, token.Value);
         }
         finally
         {

@@ -83,6 +83,25 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Renewals_and_ends_of_leases_have_a_rate_of_their_own()
+    {
+        var secret = await AddAsync(key => key with { RequestsPerSecond = 1 });
+        _server.Client.DefaultRequestHeaders.Authorization = new("Bearer", secret);
+        Assert.Equal(HttpStatusCode.OK, (await GetAsync(Path, secret)).StatusCode);
+        await Problems.AssertIsAsync(await GetAsync(Path, secret), ErrorCode.RateLimited);
+
+        for (var i = 0; i < 5; i++)
+        {
+            await Problems.AssertIsAsync(await RenewAsync(), ErrorCode.LeaseEnded);
+            (await _server.SendAsync(HttpMethod.Delete, "/v1/leases/a")).EnsureSuccessStatusCode();
+        }
+
+        await Problems.AssertIsAsync(await RenewAsync(), ErrorCode.RateLimited);
+
+        Task<HttpResponseMessage> RenewAsync() => _server.SendAsync(HttpMethod.Post, "/v1/leases/a/renew");
+    }
+
+    [Fact]
     public async Task A_feed_ends_when_its_key_expires()
     {
         var secret = await AddAsync(key => key with { ExpiresAt = _time.GetUtcNow().AddSeconds(2) });

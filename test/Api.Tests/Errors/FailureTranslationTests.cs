@@ -179,7 +179,7 @@ public sealed class FailureTranslationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Above_the_bound_on_operations_the_answer_is_429()
+    public async Task Above_the_bound_on_operations_the_answer_is_429_except_for_renewals_and_ends_of_leases()
     {
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _server.Store.Gate = gate.Task;
@@ -191,6 +191,11 @@ public sealed class FailureTranslationTests : IAsyncLifetime
         var third = await _server.SendAsync(HttpMethod.Get, "/v1/kv/default/a");
         await Problems.AssertIsAsync(third, ErrorCode.Overloaded);
         Assert.NotNull(third.Headers.RetryAfter);
+        await Problems.AssertIsAsync(
+            await _server.SendAsync(HttpMethod.Post, "/v1/leases/a/renew"),
+            ErrorCode.LeaseEnded
+        );
+        Assert.Equal(204, (int)(await _server.SendAsync(HttpMethod.Delete, "/v1/leases/a")).StatusCode);
         gate.SetResult();
         Assert.Equal(404, (int)(await first).StatusCode);
         Assert.Equal(404, (int)(await second).StatusCode);

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Tests.Fakes;
 
-/// <summary>Lets the API describe the routes of leases. <c>Cluster.Tests</c> calls them on real nodes.</summary>
+/// <summary>Has no lease, and grants none. <c>Cluster.Tests</c> calls the routes on real nodes.</summary>
 internal sealed class FakeLeases : ILeaseStore
 {
     public Task<LeaseResult> GrantAsync(
@@ -15,13 +15,13 @@ internal sealed class FakeLeases : ILeaseStore
     ) => throw new NotSupportedException();
 
     public Task<LeaseResult> RenewAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        Task.FromResult(LeaseResult.Failed(Failure.NotApplied(ErrorCode.LeaseEnded, "the lease never existed")));
 
     public Task<LeaseResult> FindAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
     public Task<Failure?> EndAsync(string id, TimeSpan timeout, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        Task.FromResult<Failure?>(null);
 
     public Task<WriteResult> PutAsync(
         string id,

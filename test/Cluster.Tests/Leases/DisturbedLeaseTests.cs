@@ -1,9 +1,6 @@
 using System.Diagnostics;
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
@@ -49,7 +46,7 @@ public sealed class DisturbedLeaseTests
     {
         await using var cluster = await LeaseHttp.StartAsync(3);
         var id = await cluster.Nodes[0].HoldAsync("default/k", "10s");
-        var leader = await LeaderAsync(cluster);
+        var leader = await cluster.LeaderOfLeasesAsync();
         var others = cluster.Nodes.Where(node => node != leader).ToList();
         await leader.ExpectAsync(200, $"POST /v1/leases/{id}/renew");
         await Task.Delay(TimeToLive * 0.75, Token);
@@ -62,7 +59,7 @@ public sealed class DisturbedLeaseTests
 
         await leader.ExpectAsync(200, $"POST /v1/leases/{id}/renew");
 
-        leader = await LeaderAsync(cluster);
+        leader = await cluster.LeaderOfLeasesAsync();
         await cluster.KillAsync(leader);
         await cluster.UntilGoneAsync(cluster.Nodes.First(node => node != leader), "default/k");
     }
@@ -108,19 +105,5 @@ public sealed class DisturbedLeaseTests
         Assert.True((await restored.Cluster.GetAsync(0, "default", "k")).Found);
         Assert.Null(await restored.Cluster.Service<ILeaseStore>(0).EndAsync(id, timeout, Token));
         Assert.True(await restored.Cluster.GetAsync(0, "default", "k") is { Failure: null, Found: false });
-    }
-
-    private static async Task<ClusterNode> LeaderAsync(GrainDbCluster cluster)
-    {
-        var range = cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
-        var leader = -1;
-        await cluster.UntilAsync(() =>
-        {
-            leader = Enumerable
-                .Range(0, cluster.Nodes.Count)
-                .FirstOrDefault(node => cluster.Service<LocalRanges>(node).Find(range) is { HasLease: true }, -1);
-            return Task.FromResult(leader >= 0);
-        });
-        return cluster.Nodes[leader];
     }
 }

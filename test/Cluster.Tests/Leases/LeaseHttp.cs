@@ -2,6 +2,9 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Replicas;
 
 namespace GrainDb.Cluster.Tests.Leases;
 
@@ -93,6 +96,20 @@ internal static class LeaseHttp
 
     public static Task UntilGoneAsync(this GrainDbCluster cluster, ClusterNode node, string path) =>
         cluster.UntilAsync(async () => (await node.SendAsync($"GET /v1/kv/{path}")).Status == 404);
+
+    public static async Task<ClusterNode> LeaderOfLeasesAsync(this GrainDbCluster cluster)
+    {
+        var range = cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
+        var leader = -1;
+        await cluster.UntilAsync(() =>
+        {
+            leader = Enumerable
+                .Range(0, cluster.Nodes.Count)
+                .FirstOrDefault(node => cluster.Service<LocalRanges>(node).Find(range) is { HasLease: true }, -1);
+            return Task.FromResult(leader >= 0);
+        });
+        return cluster.Nodes[leader];
+    }
 
     private static JsonElement NameOf(JsonElement key) =>
         key.TryGetProperty("key", out var text) ? text : key.GetProperty("key64");

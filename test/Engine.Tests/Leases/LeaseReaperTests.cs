@@ -32,16 +32,28 @@ public sealed class LeaseReaperTests
     public void The_ttl_counts_from_the_first_round_in_which_the_range_takes_renewals() =>
         Assert.Equal(90, EndOf(timeToLive: 60, lacksQuorum: now => now < 30));
 
+    [Theory]
+    [InlineData(3_000, 600)] // the rest of its ttl
+    [InlineData(3_599, 10)] // the grace
+    [InlineData(3_607, 3)] // the rest of the grace
+    public void A_reaper_goes_on_from_the_age_that_its_predecessor_has_logged(int age, int end) =>
+        Assert.Equal(end, EndOf(timeToLive: 3_600, age: age));
+
+    [Fact]
+    public void Outages_that_recur_within_the_grace_add_one_grace_in_all() =>
+        Assert.Equal(58, EndOf(timeToLive: 20, lacksQuorum: now => now % 8 > 4));
+
     /// <summary>Runs a reaper that learns of the lease at 0. Null if the lease lives two hours too long.</summary>
     private static double? EndOf(
         int timeToLive,
         Func<double, bool>? standsStill = null,
-        Func<double, bool>? lacksQuorum = null
+        Func<double, bool>? lacksQuorum = null,
+        int age = 0
     )
     {
         var reaper = new LeaseReaper();
         var lease = LeaseRows.Of("leases", LeaseId.New(region: null, TimeSpan.FromSeconds(timeToLive)));
-        reaper.NoteRenewal(lease, Timestamp.Zero.Next, TimeSpan.Zero);
+        reaper.NoteRenewal(lease, Timestamp.Zero.Next, TimeSpan.Zero, TimeSpan.FromSeconds(age));
         for (var now = TimeSpan.Zero; now.TotalSeconds < timeToLive + 7_200; now += ReaperDriver.Interval)
         {
             if (lacksQuorum?.Invoke(now.TotalSeconds) == true)

@@ -19,6 +19,12 @@ public sealed class LeaseScopeTests(ClosedServer server)
         Assert.Equal(403, (await server.SendAsync(writer, "POST /v1/transact", foreign)).Status);
         Assert.Equal(200, (await server.SendAsync(server.Admin, "POST /v1/transact", foreign)).Status);
 
+        var renewal = $"POST /v1/leases/{id}/renew?keyspace=sorted&version=0000000000000001&key=";
+        Assert.Equal(200, (await server.SendAsync(writer, renewal + "a/held")).Status);
+        Assert.Equal(403, (await server.SendAsync(writer, renewal + "b/held")).Status);
+        const string Beside = "{'ttl':'1h','keyspace':'sorted','key':'b/held'}";
+        Assert.Equal(403, (await server.SendAsync(writer, "POST /v1/leases", Beside)).Status);
+
         Assert.Equal(["a/held"], await KeysAsync(reader, id));
         Assert.Equal(["a/held", "b/held"], await KeysAsync(server.Admin, id));
         Assert.Equal(403, (await server.SendAsync(server.Admin, "GET /v1/kv/system.leases")).Status);

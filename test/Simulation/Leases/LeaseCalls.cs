@@ -3,6 +3,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Core;
 
@@ -16,6 +17,9 @@ internal sealed class LeaseTrouble
 
     /// <summary>Since when the range of leases commits nothing; null while it does.</summary>
     public TimeSpan? OutageSince { get; set; }
+
+    /// <summary>Whether the range of leases refuses writes but keeps its leader, as with full followers.</summary>
+    public bool RefusesWrites { get; set; }
 
     /// <summary>A keyspace that is unavailable; null for none.</summary>
     public string? LostKeyspace { get; set; }
@@ -36,6 +40,10 @@ internal sealed class LeaseCalls(SimulatedProcess process, LeaseDatabase databas
 
     public bool TakesRenewals => trouble.OutageSince is not { } since || process.World.Elapsed - since < RangeLease;
 
+    public UInt128 History => 1;
+
+    public RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key) => new RangeId(keyspace[0]);
+
     public ValueTask<RangeChangesResult> ChangesAsync(Timestamp after, CancellationToken cancellationToken) =>
         new(database.Changes(after));
 
@@ -45,7 +53,10 @@ internal sealed class LeaseCalls(SimulatedProcess process, LeaseDatabase databas
         IdempotencyStamp? idempotency,
         TimeBudget budget,
         CancellationToken cancellationToken
-    ) => CallAsync([keyspace], () => database.Write(keyspace, writes));
+    ) =>
+        CallAsync([keyspace], () =>
+            trouble.RefusesWrites ? WriteResult.Failed(Refused) : database.Write(keyspace, writes)
+        );
 
     public ValueTask<ReadResult> ReadAsync(
         string keyspace,

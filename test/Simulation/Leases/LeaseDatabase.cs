@@ -64,7 +64,14 @@ internal sealed class LeaseDatabase(World world)
     }
 
     public ReadResult Read(string keyspace, ReadOnlyMemory<byte> key) =>
-        Find(keyspace, key) is { } item ? new() { Found = true, Version = item.Version } : new();
+        Find(keyspace, key) is { } item
+            ? new()
+            {
+                Found = true,
+                Version = item.Version,
+                Value = item.Value,
+            }
+            : new();
 
     public ScanResult Scan(string keyspace, ScanQuery query) =>
         new() { Items = [.. Below($"{keyspace} {Text(query.Start)}")], ReadTimestamp = _now };
@@ -125,6 +132,8 @@ internal sealed class LeaseDatabase(World world)
 
     private void JudgeRow(string key, bool isPut)
     {
+        if (key == Text(LeaseRows.Served))
+            return;
         var name = key[^LeaseId.Digits..];
         if (key == Alive + name && isPut)
         {

@@ -66,11 +66,18 @@ internal sealed class LeaseRun(World world)
         );
     }
 
-    private void StartLeader()
+    /// <summary>Starts a process that runs a reaper.</summary>
+    public static SimulatedProcess StartLeader(
+        World world,
+        LeaseDatabase database,
+        LeaseTrouble trouble,
+        ClockFaults clock,
+        Random random
+    )
     {
-        var process = _leader = new SimulatedProcess(world, "leader", _random);
-        var calls = new LeaseCalls(process, _database, _trouble, _random);
-        var time = new NodeClock(process, _leaderClock, _random);
+        var process = new SimulatedProcess(world, "leader", random);
+        var calls = new LeaseCalls(process, database, trouble, random);
+        var time = new NodeClock(process, clock, random);
         var driver = new ReaperDriver(LeaseDatabase.Leases, calls, calls, time);
         process.Start(async () =>
         {
@@ -81,7 +88,10 @@ internal sealed class LeaseRun(World world)
                 await Task.Delay(ReaperDriver.Interval, time);
             }
         });
+        return process;
     }
+
+    private void StartLeader() => _leader = StartLeader(world, _database, _trouble, _leaderClock, _random);
 
     private void StartHolders()
     {
