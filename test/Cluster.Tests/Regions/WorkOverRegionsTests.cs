@@ -13,6 +13,7 @@ using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.DependencyInjection;
+using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
 
 namespace GrainDb.Cluster.Tests.Regions;
 
@@ -395,26 +396,6 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         Assert.Equal("region_unreachable", Text(problem, "code"));
         return problem;
     }
-
-    private static async Task<JsonElement> SendAsync(
-        ClusterNode node,
-        string request,
-        int status,
-        string? body = null,
-        string? key = null
-    )
-    {
-        using var message = new HttpRequestMessage(new HttpMethod(request.Split(' ')[0]), request.Split(' ')[1]);
-        message.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
-        if (key is not null)
-            message.Headers.Add("Idempotency-Key", key);
-        using var answer = await node.Http.SendAsync(message, Token);
-        var text = await answer.Content.ReadAsStringAsync(Token);
-        Assert.True((int)answer.StatusCode == status, $"{request} on {node}: {(int)answer.StatusCode} {text}");
-        return text.Length == 0 ? default : JsonElement.Parse(text);
-    }
-
-    private static string Text(JsonElement document, string member) => document.GetProperty(member).GetString()!;
 
     private void Configure(ISiloBuilder silo)
     {

@@ -30,6 +30,9 @@ internal sealed class Bank
 {
     private readonly ConcurrentQueue<StepRun> _runs = new();
 
+    /// <summary>Where the balances and the counts of effects are.</summary>
+    public string Keyspace { get; set; } = "default";
+
     /// <summary>What the steps of a saga do after their writes.</summary>
     public ConcurrentDictionary<string, Func<StepRun, Task>> Scripts { get; } = new(StringComparer.Ordinal);
 
@@ -51,7 +54,7 @@ internal sealed class Bank
     /// <summary>Counts its effects beside the balance, so that a second one shows even if it is undone twice.</summary>
     internal sealed class Charge(LocalDatabase db, Bank bank, RunScope scope) : TransactionalStep<Payment, Receipt>
     {
-        private readonly LocalKeyspace<long> _numbers = db.Keyspace<long>("default");
+        private readonly LocalKeyspace<long> _numbers = db.Keyspace<long>(bank.Keyspace);
 
         public override async Task<Receipt> DoAsync(Payment input, LocalTransaction txn, StepContext context)
         {

@@ -4,7 +4,7 @@ using GrainDb.Server;
 
 namespace GrainDb.Cluster.Tests.Steps;
 
-/// <summary>Three silos of the bank, with the definition <c>pay</c>.</summary>
+/// <summary>Silos of the bank, three by default, with the definition <c>pay</c>.</summary>
 public sealed class BankNodes : IAsyncLifetime
 {
     private const string Definition = """
@@ -25,11 +25,24 @@ public sealed class BankNodes : IAsyncLifetime
     /// <summary>Runs after the bank's own setup.</summary>
     internal Action<ISiloBuilder>? ConfigureNode { get; init; }
 
+    internal int Nodes { get; init; } = 3;
+
+    internal IReadOnlyList<string> Regions { get; init; } = [];
+
     public async ValueTask InitializeAsync()
+    {
+        await StartEmptyAsync();
+        await new SagaClient(Cluster).DefineAsync("pay", Definition);
+    }
+
+    /// <summary>Starts a new database, without the definition.</summary>
+    internal async Task StartEmptyAsync()
     {
         Cluster = await GrainDbCluster.StartStallFreeAsync(
             new GrainDbClusterOptions
             {
+                Nodes = Nodes,
+                Regions = Regions,
                 Patience = Hanging.Limit,
                 ConfigureNode = silo =>
                 {
@@ -38,7 +51,6 @@ public sealed class BankNodes : IAsyncLifetime
                 },
             }
         );
-        await new SagaClient(Cluster).DefineAsync("pay", Definition);
     }
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();
@@ -48,7 +60,7 @@ public sealed class BankNodes : IAsyncLifetime
         (
             await Cluster
                 .Service<LocalDatabase>(0)
-                .Keyspace<long>("default")
+                .Keyspace<long>(Bank.Keyspace)
                 .GetAsync(key, TestContext.Current.CancellationToken)
         )?.Value
         ?? 0;

@@ -53,13 +53,16 @@ internal sealed class TransactionRecords(OpenTransactions open)
         }
     }
 
-    /// <summary>A silo that stops has deactivated the transaction's grain, or has placed it elsewhere.</summary>
+    /// <summary>
+    /// The transaction is gone if the step has paused for too long. It is also gone if a silo that stops has
+    /// deactivated its grain, or has placed it elsewhere.
+    /// </summary>
     private TransactionCoordinator Find(TransactionId transaction) =>
         open.Find(transaction)
         ?? throw new GrainDbException(
             Failure.NotApplied(
                 ErrorCode.Unavailable,
-                $"transaction {transaction} is not on the node that runs the step"
+                $"transaction {transaction} has expired, or the node that runs the step is stopping"
             )
         );
 }
