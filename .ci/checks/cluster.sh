@@ -20,6 +20,13 @@ transfers() { # ranges
     "$loadtool" run --endpoints "$database" --workload transfer --ranges "$1" --duration "${load_seconds}s" --warmup 1s
 }
 
+first_program() { # the one that README.md shows, on this check's address
+    local program=$root/docs/samples/hello.cs
+    [[ $(<"$root/README.md") == *"$(sed '1,/^$/d' "$program")"* ]] || fail "README.md and hello.cs differ"
+    sed "s|http://localhost:8080|$database|; s|\.\./\.\./|$root/|" "$program" >"$scratch/hello.cs"
+    [ "$(dotnet run "$scratch/hello.cs" | tail -n 1)" = 7 ]
+}
+
 survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged write read back
     local history=$scratch/history.jsonl
     start recorder "$loadtool" record --endpoints "$database" --history "$history" \
@@ -36,6 +43,7 @@ survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged
 }
 
 try "a cluster starts" start_database "$graindb"
+try "the program of README.md" first_program
 try "the sample data set loads" "$root/deploy/load-sample.sh" "$database"
 try "the tour" "$root/docs/tour.sh" "$database"
 try "a bank loses no money" dotnet run "$root/docs/samples/bank/bank.cs" -- --url "$database" --seconds "$load_seconds"
