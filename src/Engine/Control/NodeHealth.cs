@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Control;
 /// <param name="options">Its times.</param>
 /// <param name="lostAfter">How long a member is dead before it is lost. A host may change that while it runs.</param>
 /// <remarks>
-/// The membership says who is dead: <c>MemberLiveness</c> and <c>SiloClustering</c> in <c>src/Silo</c>.
+/// The membership says who is dead: <c>MemberLiveness</c> in <c>src/Membership</c>, or <c>SiloClustering</c>.
 /// </remarks>
 internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeSpan> lostAfter)
 {

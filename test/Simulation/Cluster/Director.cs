@@ -6,7 +6,7 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
-/// Places leaders as Orleans does: somewhere, on what it believes to be alive, again when it believes that there is
+/// Places leaders without a supervisor: anywhere, on what it believes to be alive, again when it believes that there is
 /// none, and sometimes twice. Replaces voters that are lost, and moves the range to its target. It never decides
 /// anything that safety depends on.
 /// </summary>
