@@ -139,6 +139,7 @@ public static class GrainDbNode
         services.TryAddSingleton(ControlOptions.Default);
         services.AddPart<NodeStorage>();
         services.AddPart<ClockWatch>();
+        services.AddPart<OldNodeWatch>();
         services.AddPart<ReplicaHost>();
         services.AddSingleton<NodeReplicas>();
         services.AddPart<LeaderTicks>();

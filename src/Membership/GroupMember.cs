@@ -147,6 +147,7 @@ internal sealed class GroupMember : IAsyncDisposable
             && (options.Join.Count == 0 || options.TokenFile is null)
         )
             throw new StartRefusedException(Enrolment.RefusalReason(options, null));
+        ReplicaManifest.RefuseNewer(directory.Files, options.NodeDirectory);
         directory.Files.CreateDirectory(options.NodeDirectory);
         directory.Create();
         var isNew = !Founding.HasData(options.NodeDirectory);

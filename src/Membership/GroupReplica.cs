@@ -5,6 +5,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Leading;
+using GrainDb.Membership.Starting;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Membership;
@@ -90,12 +91,19 @@ internal sealed class GroupReplica(
             {
                 return
                     Directory.Exists(directory.ReplicaPath)
-                    && directory.Files.ListFiles(directory.ReplicaPath).Count > 0
+                    && directory.Files.ListFiles(directory.ReplicaPath).Any(name => name != StopSegment.Name)
                     ? Open(known)
                     : throw new WalCorruptionException(directory.ReplicaPath, 0, "its files are missing");
             }
-            catch (Exception exception)
-                when (exception is (WalCorruptionException and not UnknownFormatException) or InvalidDataException)
+            catch (Exception exception) when (exception is UnknownFormatException or InvalidDataException)
+            {
+                throw new StartRefusedException(
+                    $"this program cannot read {directory.ReplicaPath}, so a later one may have written it: "
+                        + exception.Message,
+                    exception
+                );
+            }
+            catch (WalCorruptionException exception)
             {
                 directory.Replica = null;
                 damage = exception.Message;

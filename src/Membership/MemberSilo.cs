@@ -1,6 +1,7 @@
 using System.Net.Security;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Membership.Leading;
@@ -67,7 +68,7 @@ internal static class MemberSilo
         );
         silo.Services.AddSingleton<IMembershipTable>(services => services.GetRequiredService<GroupMembershipTable>());
         silo.AddStartupTask(
-            (services, _) =>
+            async (services, _) =>
             {
                 var (member, meta) = (started(), services.GetRequiredService<MetaCache>());
                 member.StateOf = node => meta.Current?.FindNode(node)?.State;
@@ -81,7 +82,8 @@ internal static class MemberSilo
                     ];
                 member.IsStranger = node =>
                     member.StateOf(node) is { } state ? state == NodeState.Removed : meta.Age < CurrentFor;
-                return Task.CompletedTask;
+                if (await services.GetRequiredService<NodeStorage>().Admission)
+                    member.Directory.StopEarlierReleases();
             }
         );
         // The leader tells every change.

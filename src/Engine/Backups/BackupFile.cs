@@ -79,7 +79,9 @@ public sealed class BackupFile
         if (!SHA256.HashData(json).AsSpan().SequenceEqual(trailer.AsSpan(sizeof(uint), SHA256.HashSizeInBytes)))
             throw Damaged("its manifest has a wrong checksum");
         if (ManifestCodec.Decode(json) is not { } manifest)
-            throw Damaged("its manifest cannot be read");
+            throw new InvalidDataException(
+                $"the manifest of {FileName} has its checksum, but cannot be read; a newer program may have written it"
+            );
         long end = BackupFormat.Header.Length;
         foreach (var part in manifest.Parts)
         {

@@ -212,6 +212,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(CatalogRow))]
 [JsonSerializable(typeof(KeyspaceRow))]
 [JsonSerializable(typeof(NodeRow))]
+[JsonSerializable(typeof(ClusterFormat))]
 [JsonSerializable(typeof(ApiKey))]
 [JsonSerializable(typeof(FirstKeyRow))]
 [JsonSerializable(typeof(RevokedKeysRow))]

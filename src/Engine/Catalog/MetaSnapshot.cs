@@ -29,6 +29,7 @@ internal sealed class MetaSnapshot
         var (keyspaces, ranges, nodes) = (rows.Keyspaces, rows.Ranges, rows.Nodes);
         KeyspaceRows = keyspaces;
         Nodes = nodes;
+        UsedFormat = rows.UsedFormat;
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
         HadFirstKey = rows.HadFirstKey;
         RevokedKeys = rows.RevokedKeys;
@@ -112,6 +113,8 @@ internal sealed class MetaSnapshot
 
         public BalancerRow? Balancer { get; set; }
 
+        public int UsedFormat { get; set; }
+
         public bool HadFirstKey { get; set; }
 
         public RevokedKeysRow RevokedKeys { get; set; } = new([]);
@@ -126,6 +129,9 @@ internal sealed class MetaSnapshot
     public IReadOnlyList<KeyspaceRow> KeyspaceRows { get; }
 
     public IReadOnlyList<NodeRow> Nodes { get; }
+
+    /// <summary>The format in the row <see cref="ClusterFormat"/>; zero without that row.</summary>
+    public int UsedFormat { get; }
 
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }
@@ -311,10 +317,13 @@ internal sealed class MetaSnapshot
 
     /// <summary>
     /// Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>. A node that is down counts until it
-    /// is removed. While the database is fresh, a node that already votes may have no row yet.
+    /// is removed, and the <see cref="ClusterFormat"/> keeps others like it out. While the database is fresh, a node that
+    /// already votes may have no row yet.
     /// </summary>
     public bool AllNodesKnow(int recordFormat) =>
-        !Catalog.IsFresh && Members.Any() && Members.All(node => node.RecordFormat >= recordFormat);
+        !Catalog.IsFresh
+        && Members.Any()
+        && (UsedFormat >= recordFormat ? Members : Nodes).All(node => node.RecordFormat >= recordFormat);
 
     /// <summary>
     /// Whether a range was deleted or replaced. Ids are never reused, so an old view errs only towards no.
@@ -360,6 +369,9 @@ internal sealed class MetaSnapshot
                     break;
                 case MetaRows.RangePrefix:
                     known.Ranges.Add(MetaRows.Decode<RangeDescriptor>(row.Value));
+                    break;
+                case MetaRows.NodePrefix when key == ClusterFormat.Key:
+                    known.UsedFormat = ClusterFormat.Read(row.Value);
                     break;
                 case MetaRows.NodePrefix:
                     known.Nodes.Add(MetaRows.Decode<NodeRow>(row.Value));

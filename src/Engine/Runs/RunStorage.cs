@@ -155,6 +155,10 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         {
             // The replica was deleted or has replaced a checkpoint meanwhile. Its files are due again later.
         }
+        catch (Exception exception) when (exception is UnknownFormatException or InvalidDataException)
+        {
+            // A newer program wrote them, which is no damage. Whoever needs the replica reports it.
+        }
 
         return isDamaged;
     }
@@ -245,7 +249,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         {
             return false; // the replica has left memory, or waits for its repair
         }
-        catch (Exception exception) when (exception is IOException or WalBrokenException or OutOfMemoryException)
+        catch (Exception exception) when (exception is IOException or WalBrokenException or OutOfMemoryException or InvalidDataException)
         {
             Failed?.Invoke(exception);
             return false;

@@ -152,6 +152,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation),
                 files
             );
+            ReplicaFiles.RequireKnownState(replica.Promise);
             if (ReplicaFiles.LostPromiseReason(log, replica.Promise) is { } lost)
                 throw new WalCorruptionException(options.Directory, 0, lost);
             replica.Recover();

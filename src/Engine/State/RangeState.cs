@@ -42,6 +42,11 @@ internal sealed class RangeState(RangeCapacity capacity)
     /// <exception cref="InvalidDataException">The record is invalid.</exception>
     public bool Apply(in WalRecord record)
     {
+        if (record.Flags != 0)
+            throw new InvalidDataException(
+                $"record {record.Lsn} has the unknown flags {record.Flags}; "
+                    + "a newer version of the program may have written it"
+            );
         switch (record.Type)
         {
             case RangeRecordType.LeaderStart or RangeRecordType.Configuration:

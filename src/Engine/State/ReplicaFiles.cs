@@ -64,6 +64,16 @@ public static class ReplicaFiles
         ).PromisedEpoch;
     }
 
+    /// <summary>An unknown state must not count as one without a vote, which a leader would fill anew.</summary>
+    /// <exception cref="InvalidDataException">A newer program wrote the state.</exception>
+    internal static void RequireKnownState(HardState promise)
+    {
+        if (promise.ReplicaState != UnfilledState && !Enum.IsDefined((ReplicaState)promise.ReplicaState))
+            throw new InvalidDataException(
+                $"the hard state has the unknown state {promise.ReplicaState}; a newer program wrote it"
+            );
+    }
+
     /// <summary>Whether the log is readable and has a higher epoch than the promise.</summary>
     private static bool IsPromiseLost(RangeReplicaOptions options, IWalFileSystem files, HardState promise)
     {

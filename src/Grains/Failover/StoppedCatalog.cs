@@ -54,6 +54,7 @@ internal sealed class StoppedCatalog(
                 throw new NodeStartException("recover: the catalog has changed since the preview");
         }
 
+        manifest.Raise();
         MakeRoom(AsideOf(manifest.Find(RangeId.Meta)!));
         using var old = OpenOld(manifest);
         var entry = new ReplicaManifest.Entry(Guid.NewGuid(), IsOpened: true, RangeConfiguration.Unknown)

@@ -166,7 +166,13 @@ internal sealed class MetaCache : ICatalog
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) => TryWriteAsync(catalog, RequestRules.IfUnchanged(based), changes, idempotency, cancellationToken);
+    )
+    {
+        var rows = changes.ToList();
+        if (ClusterFormat.RaiseWith(based, catalog, rows) is { } raised)
+            rows.Add(raised);
+        return TryWriteAsync(catalog, RequestRules.IfUnchanged(based), rows, idempotency, cancellationToken);
+    }
 
     /// <summary>
     /// The answer of a request that took effect before, or null. It is asked by a write whose condition never holds,
@@ -304,6 +310,8 @@ internal sealed class MetaCache : ICatalog
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
+            if (!await _storage.Admission.ConfigureAwait(false))
+                throw Failed(Failure.NotApplied(ErrorCode.Unavailable, "the node has not started"));
             if (IsSuperseded)
                 throw Failed(Failure.NotApplied(ErrorCode.Unavailable, Superseded));
             var began = _time.GetTimestamp();

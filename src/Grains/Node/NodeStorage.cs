@@ -26,6 +26,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
     private readonly StorageOptions _options;
     private readonly ILogger<NodeStorage> _logger;
     private readonly string _rangesDirectory;
+    private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private DirectoryLock? _lock;
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
@@ -87,6 +88,12 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 
     public NodeIdentity Identity => _identity ?? throw new InvalidOperationException("the data directory is not open");
 
+    /// <summary>
+    /// Whether the node may open replicas and read the catalog. At the first start of this release in a directory, the
+    /// answer waits for <see cref="Admit"/>.
+    /// </summary>
+    public Task<bool> Admission { get; private set; } = Task.FromResult(true);
+
     /// <summary>The last known location of the catalog. Durable.</summary>
     public RangeDescriptor MetaRange => MetaPlace.MetaRange;
 
@@ -98,6 +105,18 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 
     public void Participate(ISiloLifecycle observer) =>
         observer.Subscribe(nameof(NodeStorage), NodeStage.Storage, StartAsync, StopAsync);
+
+    /// <summary>Takes the directory for this release. Earlier ones refuse it from now on.</summary>
+    /// <exception cref="IOException">The manifest cannot be written.</exception>
+    public void Admit()
+    {
+        lock (_manifestLock)
+            Manifest.Raise();
+        _admission.TrySetResult(true);
+    }
+
+    /// <summary>Answers an <see cref="Admission"/> that is still open with no.</summary>
+    public void EndAdmission() => _admission.TrySetResult(false);
 
     /// <summary>Permanently assigns the data directory to a database.</summary>
     public void JoinDatabase(Guid databaseId)
@@ -350,6 +369,8 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
             }
 
             CreateMetaReplica();
+            if (!_manifest.IsRaised || _identity.DatabaseId is null)
+                Admission = _admission.Task;
         }
         catch (Exception exception)
         {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
@@ -24,7 +25,9 @@ namespace GrainDb.Grains.Node;
 internal sealed class ReplicaManifest
 {
     private const string FileName = "manifest.json";
-    private const int Format = 3;
+
+    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.3.0 has 3.</summary>
+    private const int Format = 4;
 
     /// <summary>Has no eventual replicas.</summary>
     private const int OldestFormat = 2;
@@ -70,6 +73,9 @@ internal sealed class ReplicaManifest
         Guid? MetaOfferedTo
     );
 
+    /// <summary>Whether earlier releases refuse the directory.</summary>
+    public bool IsRaised => _content.Format == Format;
+
     public IReadOnlyDictionary<long, Entry> Replicas => _content.Replicas;
 
     /// <summary>The replica to which this node has committed its own for forming the catalog.</summary>
@@ -83,6 +89,22 @@ internal sealed class ReplicaManifest
                 .Select(replica => (new RangeId(replica.Key), replica.Value.Id)),
         ];
 
+    /// <summary>Lets a host refuse the directory of a later release before it changes any file.</summary>
+    /// <exception cref="NodeStartException">A later release has used the directory.</exception>
+    public static void RefuseNewer(IWalFileSystem files, string directory)
+    {
+        try
+        {
+            Load(files, directory);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
+        {
+            // The node's storage meets it again, and reports it.
+        }
+    }
+
+    /// <exception cref="NodeStartException">A later release has used the directory.</exception>
+    /// <exception cref="WalCorruptionException">The file is damaged.</exception>
     public static ReplicaManifest Load(IWalFileSystem files, string directory)
     {
         var path = Path.Combine(directory, FileName);
@@ -91,7 +113,7 @@ internal sealed class ReplicaManifest
                 files,
                 path,
                 new Content(
-                    Format,
+                    Format - 1, // until it is raised, the last release may still take the directory
                     ImmutableSortedDictionary<long, Entry>.Empty,
                     ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty,
                     null
@@ -99,21 +121,46 @@ internal sealed class ReplicaManifest
             );
         try
         {
-            var content = JsonSerializer.Deserialize(
-                DurableFile.ReadAll(files, path),
-                ReplicaManifestJson.Default.Content
-            );
+            // The format comes first, because a later one may have other members.
+            using var json = JsonDocument.Parse(DurableFile.ReadAll(files, path));
+            if (FormatOf(json.RootElement) is var format and > Format)
+                throw new NodeStartException(
+                    $"a later release has used {directory}: its manifest has format {format}, and this release reads "
+                        + $"up to {Format}. Start the later release again"
+                );
+            var content = json.Deserialize(ReplicaManifestJson.Default.Content);
             if (content is not { Format: >= OldestFormat and <= Format })
                 throw new WalCorruptionException(
                     path,
                     0,
                     $"unknown format {content?.Format}; this version reads formats {OldestFormat} to {Format}"
                 );
-            return new(files, path, content with { Format = Format });
+            return new(files, path, content);
         }
         catch (JsonException exception)
         {
             throw new WalCorruptionException(path, exception.BytePositionInLine ?? 0, exception.Message);
+        }
+    }
+
+    /// <summary>Shuts earlier releases out of the directory. Must precede everything that they cannot read.</summary>
+    public void Raise()
+    {
+        var raised = _content with { Format = Format };
+        try
+        {
+            Write(raised);
+        }
+        catch (DiskFullException)
+        {
+            // An upgrade must not need space. Every release begins the file with this text, and one byte cannot tear.
+            var start = "{\"format\":"u8;
+            if (!DurableFile.ReadAll(_files, _path).AsSpan().StartsWith(start))
+                throw;
+            using var file = _files.Open(_path);
+            file.Write(start.Length, [(byte)('0' + Format)]);
+            file.Sync();
+            _content = raised;
         }
     }
 
@@ -227,6 +274,14 @@ internal sealed class ReplicaManifest
     /// <summary>The ranges of which this node has or had a replica.</summary>
     public IReadOnlyList<RangeId> KnownRanges() =>
         [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
+
+    private static int FormatOf(JsonElement content) =>
+        content.ValueKind == JsonValueKind.Object
+        && content.TryGetProperty("format", out var member)
+        && member.ValueKind == JsonValueKind.Number
+        && member.TryGetInt32(out var format)
+            ? format
+            : 0;
 
     private static ImmutableSortedDictionary<long, ImmutableArray<Guid>> WithRemoved(
         ImmutableSortedDictionary<long, ImmutableArray<Guid>> removed,

@@ -101,6 +101,8 @@ internal sealed class DatabaseMembership(
 
     private async Task<string?> JoinAsync(CancellationToken cancellationToken)
     {
+        if (!await storage.Admission.WaitAsync(cancellationToken))
+            return "the node has not started";
         if (meta.IsSuperseded)
         {
             await Task.WhenAll(storage.KnownRanges().Select(range => replicas.HostOf(range).RetireAsync(range)));
@@ -229,7 +231,13 @@ internal sealed class DatabaseMembership(
                     )
                     && hints.Store is { Count: 0, Lost.Count: 0 },
             };
-            if (row == known && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true)
+
+            // A recovery, or a node of the last release, may have removed the last older node.
+            if (
+                row == known
+                && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true
+                && ClusterFormat.RaiseWith(snapshot, snapshot.Catalog, []) is null
+            )
                 return snapshot;
             var catalog = snapshot.Catalog with
             {

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
@@ -194,5 +195,6 @@ internal sealed class NodeGrain(
             AsOf = new Timestamp(place.AsOf),
             Newest = Timestamp.Later(storage.Clock.Last, Timestamp.Zero.Next),
             Clock = clocks.Read(),
+            RecordFormat = NodeRow.CurrentRecordFormat,
         };
 }

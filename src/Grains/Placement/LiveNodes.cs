@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Collections.Immutable;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 
@@ -11,6 +12,7 @@ namespace GrainDb.Grains.Placement;
 internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNodes? remote = null)
 {
     private volatile View? _view;
+    private ImmutableHashSet<SiloAddress> _excluded = [];
 
     /// <summary>
     /// The silo of a node; null when it is not active. Of two active ones (a fast restart) the younger.
@@ -21,6 +23,13 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
 
     /// <summary>The same as an input of <see cref="NodeHealth"/>. Each change replaces the instance.</summary>
     public HealthInput.Membership Membership => Current().Membership;
+
+    /// <summary>The silos of all active nodes, by name.</summary>
+    public IReadOnlyDictionary<string, SiloAddress> Silos => Current().Silos;
+
+    /// <summary>From now on a silo counts as down, although it runs.</summary>
+    /// <returns>False if it did before.</returns>
+    public bool TryExclude(SiloAddress silo) => ImmutableInterlocked.Update(ref _excluded, silos => silos.Add(silo));
 
     /// <summary>All active nodes.</summary>
     public IReadOnlyList<string> Names() => Current().Silos.Keys;
@@ -99,12 +108,17 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
 
     private View Current()
     {
-        var (snapshot, others) = (membership.CurrentSnapshot, remote?.All);
-        if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot) && ReferenceEquals(view.Others, others))
+        var (snapshot, others, excluded) = (membership.CurrentSnapshot, remote?.All, Volatile.Read(ref _excluded));
+        if (
+            _view is { } view
+            && ReferenceEquals(view.Snapshot, snapshot)
+            && ReferenceEquals(view.Others, others)
+            && ReferenceEquals(view.Excluded, excluded)
+        )
             return view;
 
         var silos = snapshot
-            .Members.Values.Where(member => member.Status == SiloStatus.Active)
+            .Members.Values.Where(member => member.Status == SiloStatus.Active && !excluded.Contains(member.SiloAddress))
             .GroupBy(member => member.Name, StringComparer.Ordinal)
             .ToDictionary(
                 named => named.Key,
@@ -112,6 +126,8 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
                 StringComparer.Ordinal
             );
         var elsewhere = (others?.Where(node => !silos.ContainsKey(node.Key)) ?? []).ToFrozenDictionary(
+            node => node.Key,
+            node => node.Value.Silo is { } silo && excluded.Contains(silo) ? node.Value with { Silo = null } : node.Value,
             StringComparer.Ordinal
         );
         foreach (var (name, node) in elsewhere.Where(node => node.Value.Silo is not null))
@@ -123,6 +139,7 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
         return _view = new View(
             snapshot,
             others,
+            excluded,
             silos.ToFrozenDictionary(StringComparer.Ordinal),
             elsewhere,
             unreachable.ToFrozenSet(StringComparer.Ordinal)
@@ -132,6 +149,7 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
     private sealed record View(
         ClusterMembershipSnapshot Snapshot,
         object? Others,
+        object Excluded,
         FrozenDictionary<string, SiloAddress> Silos,
         FrozenDictionary<string, RemoteNode> Remote,
         FrozenSet<string> Unreachable

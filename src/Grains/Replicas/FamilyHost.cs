@@ -129,7 +129,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
     {
         if (slot.Logged is { IsOutOfMemory: true })
             slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
-        if (_isStopping || !slot.Life.ShouldOpen())
+        if (!await storage.Admission || _isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
         slot.Checkpoints = new CheckpointTurn((pace, token) => WriteCheckpoint(slot, pace, token), time);
@@ -162,6 +162,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
     private Task StopAsync(CancellationToken cancellationToken)
     {
         _isStopping = true;
+        storage.EndAdmission();
         return Task.WhenAll(_slots.Keys.Select(range => UnloadAsync(range, cancellationToken)).ToList());
     }
 

@@ -31,4 +31,8 @@ public sealed record MetaKnowledge([property: Id(0)] Guid? DatabaseId, [property
     /// </summary>
     [Id(4)]
     public Timestamp Newest { get; init; }
+
+    /// <summary>The newest format of records that the node reads. Zero from 0.3.0 and earlier.</summary>
+    [Id(5)]
+    public int RecordFormat { get; init; }
 }

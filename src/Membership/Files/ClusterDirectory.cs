@@ -111,6 +111,24 @@ internal sealed class ClusterDirectory(string path)
         Files.SyncDirectory(System.IO.Path.GetDirectoryName(path)!);
     }
 
+    /// <summary>
+    /// Releases up to 0.3.0 vote in the group before they read the node's manifest. This stops them before that. The
+    /// manifest protects the data without it, so a failure does not count.
+    /// </summary>
+    public void StopEarlierReleases()
+    {
+        var stop = System.IO.Path.Combine(ReplicaPath, StopSegment.Name);
+        try
+        {
+            if (!Files.FileExists(stop))
+                DurableFile.Replace(Files, stop, StopSegment.Content());
+        }
+        catch (IOException)
+        {
+            // The next start tries again.
+        }
+    }
+
     private string In(string name) => System.IO.Path.Combine(path, name);
 
     private string? ReadText(string name) =>

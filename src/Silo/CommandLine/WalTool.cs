@@ -20,8 +20,17 @@ public static class WalTool
             ? ExitCode.Success
             : ExitCode.Failed;
 
-    private static IEnumerable<WalCorruptionException> FindDamagedRuns(string replica) =>
-        RunVerifier.Check(new NativeFileSystem(), replica, _ => true).Select(found => found.Damage);
+    private static IEnumerable<WalCorruptionException> FindDamagedRuns(string replica)
+    {
+        try
+        {
+            return [.. RunVerifier.Check(new NativeFileSystem(), replica, _ => true).Select(found => found.Damage)];
+        }
+        catch (Exception exception) when (exception is UnknownFormatException or InvalidDataException)
+        {
+            return [new(replica, 0, $"this program cannot check its runs: {exception.Message}")];
+        }
+    }
 
     private static string Existing(string directory) =>
         Directory.Exists(directory)

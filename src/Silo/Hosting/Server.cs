@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
@@ -376,6 +377,8 @@ public sealed class Server : IAsyncDisposable
         {
             case EmbeddedOptions embedded:
                 _dataLock = DataDirectories.LockEmbedded(embedded);
+                foreach (var path in Directory.GetDirectories(embedded.DataDirectory))
+                    ReplicaManifest.RefuseNewer(new NativeFileSystem(), path);
                 _regions = EmbeddedRegions.Prepare(embedded);
                 if (_regions is null)
                     _size = EmbeddedSize.Prepare(embedded);

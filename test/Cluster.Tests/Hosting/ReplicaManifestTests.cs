@@ -1,4 +1,6 @@
+using System.Reflection;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -114,6 +116,30 @@ public sealed class ReplicaManifestTests : IDisposable
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_format_of_the_last_release_stays_until_it_is_raised_which_needs_no_space(bool isDiskFull)
+    {
+        var path = Path.Combine(_directory.Path, "manifest.json");
+        File.WriteAllText(path, """{"format":3,"replicas":{},"removed":{},"metaOfferedTo":null}""");
+        Load().Add(Plan(First));
+        Assert.StartsWith("""{"format":3,""", File.ReadAllText(path), StringComparison.Ordinal);
+
+        ReplicaManifest.Load(isDiskFull ? FullDisk.Create() : new NativeFileSystem(), _directory.Path).Raise();
+
+        Assert.StartsWith("""{"format":4,""", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.Equal((true, First), (Load().IsRaised, Load().Find(Range)!.Id));
+    }
+
+    [Fact]
+    public void A_later_format_is_no_damage_whatever_its_members_are()
+    {
+        File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), """{"format":5,"replicas":[]}""");
+
+        Assert.Contains("a later release", Assert.Throws<NodeStartException>(Load).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("""{"format":1,"replicas":{},"removed":{},"metaOfferedTo":null}""")]
     [InlineData("""{"0":{"incarnation":"00000001-0000-0000-0000-000000000000","isOpened":true}}""")]
     [InlineData("null")]
@@ -122,5 +148,20 @@ public sealed class ReplicaManifestTests : IDisposable
     {
         File.WriteAllText(Path.Combine(_directory.Path, "manifest.json"), content);
         Assert.Throws<WalCorruptionException>(Load);
+    }
+
+    /// <summary>The real disk, on which no file can be created.</summary>
+#pragma warning disable CA1852 // the proxy derives from it
+    internal class FullDisk : DispatchProxy
+#pragma warning restore CA1852
+    {
+        private readonly NativeFileSystem _files = new();
+
+        public static IWalFileSystem Create() => Create<IWalFileSystem, FullDisk>();
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            targetMethod!.Name == nameof(IWalFileSystem.Create)
+                ? throw new DiskFullException((string)args![0]!, "no space")
+                : targetMethod.Invoke(_files, args);
     }
 }

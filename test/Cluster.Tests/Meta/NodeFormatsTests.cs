@@ -1,7 +1,9 @@
 using System.Text;
+using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Backups;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ring;
 
 namespace GrainDb.Cluster.Tests.Meta;
 
@@ -37,6 +39,53 @@ public sealed class NodeFormatsTests
         Assert.False(InUse().AllNodesKnow(NodeRow.FormatOf040));
     }
 
+    [Theory]
+    [InlineData(NodeRow.FormatOf040, NodeState.Active, true)]
+    [InlineData(NodeRow.FormatOf030, NodeState.Removed, true)]
+    [InlineData(NodeRow.FormatOf030, NodeState.Draining, false)]
+    public void The_write_that_leaves_no_older_node_raises_the_format(int format, NodeState state, bool raises)
+    {
+        var view = InUse(Today, Last);
+        var row = view.FindNode("n2")! with { RecordFormat = format, State = state };
+
+        var raised = ClusterFormat.RaiseWith(view, view.Catalog, [MetaChange.Put(MetaRows.NodeKey("n2"), row)]);
+
+        Assert.Equal(raises, raised is not null);
+    }
+
+    [Fact]
+    public void A_fresh_database_gets_its_format_with_its_first_keyspace()
+    {
+        var fresh = View(Today);
+        Assert.Null(ClusterFormat.RaiseWith(fresh, fresh.Catalog, []));
+        Assert.NotNull(ClusterFormat.RaiseWith(fresh, fresh.Catalog with { NextRangeId = 2 }, []));
+    }
+
+    [Fact]
+    public void A_removed_node_counts_until_the_format_keeps_its_release_out()
+    {
+        var removed = Last.Replace("Active", "Removed", StringComparison.Ordinal);
+        Assert.False(InUse(Today, removed).AllNodesKnow(NodeRow.FormatOf040));
+        Assert.False(ClusterFormat.IsTooOld(NodeRow.FormatOf030, InUse(Today, removed)));
+
+        var raised = Using(NodeRow.FormatOf040, Today, removed);
+
+        Assert.True(raised.AllNodesKnow(NodeRow.FormatOf040));
+        Assert.True(ClusterFormat.IsTooOld(NodeRow.FormatOf030, raised));
+        Assert.Null(ClusterFormat.RaiseWith(raised, raised.Catalog, []));
+    }
+
+    [Fact]
+    public void No_release_reads_a_catalog_of_a_later_format()
+    {
+        Assert.Throws<InvalidDataException>(() => Using(NodeRow.CurrentRecordFormat + 1, Today));
+
+        // As releases up to 0.3.0 read the row.
+        var row = MetaRows.Encode(new ClusterFormat(NodeRow.FormatOf040));
+        var failure = Assert.Throws<JsonException>(() => MetaRows.Decode<NodeRow>(row));
+        Assert.Contains("needs release 0.4.0", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_node_that_is_lost_during_a_restore_makes_the_balancer_plan_again()
     {
@@ -56,6 +105,13 @@ public sealed class NodeFormatsTests
     private static MetaSnapshot InUse(params string[] nodes) =>
         MetaSnapshot.FromRows([
             Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, NextRangeId: 2, 1))),
+            .. RowsOf(nodes)[1..],
+        ]);
+
+    private static MetaSnapshot Using(int format, params string[] nodes) =>
+        MetaSnapshot.FromRows([
+            Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, NextRangeId: 2, 1))),
+            Row(ClusterFormat.Key, MetaRows.Encode(new ClusterFormat(format))),
             .. RowsOf(nodes)[1..],
         ]);
 

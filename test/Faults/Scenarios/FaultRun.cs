@@ -199,7 +199,7 @@ internal sealed class FaultRun : IAsyncDisposable
     /// The same, and no request failed. A refused connection is no request: the client asks the next node, as a load
     /// balancer does.
     /// </summary>
-    public async Task FinishWithoutFailedRequestAsync(Func<Operation, bool>? isExcused = null)
+    public async Task FinishWithoutFailedRequestAsync()
     {
         await Workload.StopAsync();
         var failed = History
@@ -207,7 +207,6 @@ internal sealed class FaultRun : IAsyncDisposable
                 operation.Outcome is OperationOutcome.NotApplied or OperationOutcome.Unknown
                 && operation.Answer != KeyClient.NotConnected
             )
-            .Where(operation => isExcused?.Invoke(operation) != true)
             .ToList();
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests:\n{string.Join('\n', failed.Take(20))}");
         await FinishAsync();

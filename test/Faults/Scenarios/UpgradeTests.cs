@@ -4,10 +4,7 @@ using Xunit;
 
 namespace GrainDb.Faults.Scenarios;
 
-/// <summary>
-/// A rolling upgrade under load. <c>GRAINDB_FAULTS_RELEASE</c> names the <c>graindb</c> of a release, and
-/// <c>GRAINDB_FAULTS_RELEASE_COMMIT</c> its commit. Without the commit it is held to all that the last release can do.
-/// </summary>
+/// <summary>A rolling upgrade from the last release, under load.</summary>
 public sealed class UpgradeTests
 {
     /// <summary>The three requests of one transaction, for each of the six clients that commit.</summary>
@@ -33,35 +30,19 @@ public sealed class UpgradeTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [LongFact]
-    public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
+    /// <summary>The <c>graindb</c> of the last release. Skips the test without one.</summary>
+    internal static string Release()
     {
         var program = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE");
         Assert.SkipWhen(string.IsNullOrEmpty(program), "only if GRAINDB_FAULTS_RELEASE names the graindb of a release");
-        var commit = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE_COMMIT") ?? "";
-        var isFirstRelease = commit.StartsWith("1969709", StringComparison.Ordinal);
-
-        var network = new LoopbackNetwork { HasOwnMembership = !isFirstRelease };
-        await using var run = await FaultRun.StartAsync(Unhurried, network, node => node.Program = program, Token);
-        await (isFirstRelease ? UpgradeUnderKeysAsync(run) : UpgradeUnderEveryRequestAsync(run));
+        return program;
     }
 
-    /// <summary>When a node of 1969709 stops, it can close a connection on which a request is just arriving.</summary>
-    private static async Task UpgradeUnderKeysAsync(FaultRun run)
+    [LongFact]
+    public async Task Nodes_upgraded_one_after_the_other_fail_no_request()
     {
-        var stops = new Dictionary<string, (TimeSpan From, TimeSpan To)>(StringComparer.Ordinal);
-        foreach (var node in run.Cluster.Nodes)
-            stops[node.Name] = await UpgradeAsync(run, node);
-
-        await run.FinishWithoutFailedRequestAsync(operation =>
-            operation.Answer.StartsWith("broken", StringComparison.Ordinal)
-            && operation.Returned >= stops[operation.Node].From
-            && operation.Invoked <= stops[operation.Node].To
-        );
-    }
-
-    private static async Task UpgradeUnderEveryRequestAsync(FaultRun run)
-    {
+        var (release, network) = (Release(), new LoopbackNetwork { HasOwnMembership = true });
+        await using var run = await FaultRun.StartAsync(Unhurried, network, node => node.Program = release, Token);
         await using var load = new EveryRequest(run.History, Unhurried.Patience);
         await load.StartAsync(run.Cluster.Nodes);
         await EveryKindServedAsync(run, load);

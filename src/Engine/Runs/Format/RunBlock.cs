@@ -26,6 +26,8 @@ internal readonly struct RunBlock(byte[] bytes)
         {
             var start = StartOf(index);
             var (key, flags) = (KeyAt(start), bytes[start + FlagsOffset]);
+            if (flags > (Tombstone | Expires | Apart))
+                throw new InvalidDataException($"a run has the unknown flags {flags}; a newer program wrote it");
             var value = start + KeyOffset + key.Length;
             var expiresAt = Timestamp.Zero;
             if ((flags & Expires) != 0)

@@ -175,9 +175,12 @@ public sealed class CheckpointReader : IDisposable
     /// <summary>
     /// Returns the first block of a checkpoint with runs; null for another one, and for a damaged one.
     /// </summary>
+    /// <exception cref="UnknownFormatException">A newer program wrote it, so any run may belong to it.</exception>
     internal static byte[]? TryReadManifest(IWalFile file)
     {
-        if (!CheckpointHeader.TryRead(file, out var header, out _) || !header.HasRuns)
+        if (!CheckpointHeader.TryRead(file, out var header, out _, out var newer))
+            return newer is { } version ? throw new UnknownFormatException(file.Path, version) : null;
+        if (!header.HasRuns)
             return null;
         var buffer = Array.Empty<byte>();
         var block =

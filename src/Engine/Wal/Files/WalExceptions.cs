@@ -71,6 +71,9 @@ public sealed class UnknownFormatException : WalCorruptionException
     /// <summary>Names the file and the version.</summary>
     public UnknownFormatException(string file, int version)
         : base(file, 0, $"unknown format version {version}; a newer program wrote this file") { }
+
+    /// <inheritdoc/>
+    public override string Message => $"{File}: {Reason}";
 }
 
 /// <summary>

@@ -67,9 +67,13 @@ internal static class IntentFile
             file.Length == Bytes
             && file.Read(0, bytes) == Bytes
             && bytes.AsSpan(0, magic.Length).SequenceEqual(magic)
-            && BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(8)) == Version
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(CrcOffset))
-                == Crc32C.Compute(bytes.AsSpan(0, CrcOffset))
+                == Crc32C.Compute(bytes.AsSpan(0, CrcOffset));
+        var version = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(8));
+        if (sound && version > Version)
+            throw new UnknownFormatException(path, version);
+        sound &=
+            version == Version
             && BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(16)) == range.Value
             && new Guid(bytes.AsSpan(24, 16), bigEndian: true) == incarnation;
         return sound

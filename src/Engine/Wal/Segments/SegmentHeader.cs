@@ -49,11 +49,11 @@ internal readonly record struct SegmentHeader(
         return XxHash3.HashToUInt64(bytes[16..48]);
     }
 
-    public void Encode(Span<byte> destination)
+    public void Encode(Span<byte> destination, ushort version = Version)
     {
         destination[..Bytes].Clear();
         Magic.CopyTo(destination);
-        BinaryPrimitives.WriteUInt16LittleEndian(destination[8..], Version);
+        BinaryPrimitives.WriteUInt16LittleEndian(destination[8..], version);
         BinaryPrimitives.WriteUInt32LittleEndian(destination[12..], Bytes);
         BinaryPrimitives.WriteInt64LittleEndian(destination[16..], Range.Value);
         _ = Incarnation.TryWriteBytes(destination[24..], bigEndian: true, out _);

@@ -36,8 +36,9 @@ internal static class WalFileNames
     /// <summary>The name of a second file with the same content as a checkpoint.</summary>
     public static string CheckpointCopy(Lsn lsn) => Path.ChangeExtension(Checkpoint(lsn), CopySuffix);
 
+    /// <summary>No segment begins at the highest LSN: that name belongs to the <c>StopSegment</c>.</summary>
     public static bool TryParseSegment(string name, out Lsn firstLsn) =>
-        TryParse(name, SegmentPrefix, SegmentSuffix, out firstLsn);
+        TryParse(name, SegmentPrefix, SegmentSuffix, out firstLsn) && firstLsn.Value != ulong.MaxValue;
 
     public static bool TryParseCheckpoint(string name, out Lsn lsn) =>
         TryParse(name, CheckpointPrefix, CheckpointSuffix, out lsn)

@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Grains.Nodes;
+
+/// <summary>
+/// Asks each running node once for its format, and counts it as down if it is too old. At the first start of this
+/// release in a data directory, such a node ends the start instead. Nothing new has been written then, so the operator
+/// can still upgrade in steps.
+/// </summary>
+internal sealed partial class OldNodeWatch(
+    NodeOptions node,
+    NodeStorage storage,
+    LiveNodes live,
+    MetaCache meta,
+    IGrainFactory grains,
+    TimeProvider time,
+    ILogger<OldNodeWatch> logger
+) : BackgroundLoop(time, logger)
+{
+    /// <summary>Stands for the format of 0.1.0 and 0.2.0, whose nodes tell none.</summary>
+    private const int BeforeFormats = 0;
+
+    /// <summary>How long a round, or the start, waits for the other nodes. A later answer counts too.</summary>
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan ConnectingPause = TimeSpan.FromMilliseconds(50);
+
+    private readonly ConcurrentDictionary<SiloAddress, int> _formats = new();
+
+    protected override TimeSpan Period => TimeSpan.FromSeconds(1);
+
+    /// <exception cref="NodeStartException">A running node is too old.</exception>
+    protected override async Task StartedAsync(CancellationToken cancellationToken)
+    {
+        if (storage.Admission.IsCompleted)
+            return;
+        try
+        {
+            var budget = new TimeBudget(Time, AnswerTimeout);
+            while (live.IsConnecting && !budget.IsOver)
+                await Task.Delay(ConnectingPause, Time, cancellationToken);
+            if (await FindTooOldAsync(cancellationToken) is [var old, ..])
+                throw new NodeStartException(
+                    $"node {node.Name}: node {old.Key} runs release 0.2.0 or earlier, which does not work with this "
+                        + "one. Upgrade all nodes to 0.3.0 first, or stop all nodes and then start them with this release"
+                );
+            storage.Admit();
+        }
+        finally
+        {
+            storage.EndAdmission();
+        }
+    }
+
+    protected override async Task RoundAsync(CancellationToken stopping)
+    {
+        if (!await storage.Admission.WaitAsync(stopping))
+            return;
+        foreach (var (name, silo) in await FindTooOldAsync(stopping))
+        {
+            if (live.TryExclude(silo))
+                LogTooOld(Logger, name, _formats[silo] == BeforeFormats ? "0.2.0 or earlier" : "0.3.0");
+        }
+
+        foreach (var gone in _formats.Keys.Except(live.Silos.Values))
+            _formats.TryRemove(gone, out _);
+    }
+
+    private async Task<List<KeyValuePair<string, SiloAddress>>> FindTooOldAsync(CancellationToken cancellationToken)
+    {
+        var others = live.Silos.Where(other => other.Key != node.Name).ToList();
+        await Task.WhenAll(
+                others.Where(other => !_formats.ContainsKey(other.Value)).Select(other => AskAsync(other.Key, other.Value))
+            )
+            .WaitAsync(AnswerTimeout, Time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return others.FindAll(other =>
+            _formats.TryGetValue(other.Value, out var format) && ClusterFormat.IsTooOld(format, meta.Current)
+        );
+    }
+
+    /// <summary>Release 0.3.0 tells no format either, but it was the first to report its version.</summary>
+    private async Task AskAsync(string name, SiloAddress silo)
+    {
+        try
+        {
+            var grain = grains.GetGrain<INodeGrain>(name);
+            var format = (await grain.GetMetaKnowledgeAsync()).RecordFormat;
+            if (format == 0)
+                format = (await grain.ReportAsync()).Version is null ? BeforeFormats : NodeRow.FormatOf030;
+            if (silo.Equals(live.Find(name))) // otherwise its successor may have answered
+                _formats[silo] = format;
+        }
+        catch (Exception)
+        {
+            // The next round asks again.
+        }
+    }
+
+    [LoggerMessage(
+        1210,
+        LogLevel.Error,
+        "node {Node} runs release {Release}, which is too old for this cluster. It counts as down and gets no "
+            + "replicas; stop it, and start it with this release"
+    )]
+    private static partial void LogTooOld(ILogger logger, string node, string release);
+}

@@ -1,0 +1,68 @@
+using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace GrainDb.Cluster.Tests.Nodes;
+
+/// <summary>A running node that answers as one of 0.2.0 does: without a format and without a version.</summary>
+public sealed class OldNodeTests
+{
+    private const int Old = 2;
+
+    [LongFact]
+    public async Task It_counts_as_down_and_keeps_only_a_first_start_from_succeeding()
+    {
+        using var directory = new TestDirectory();
+        var answers = new OldAnswers();
+        await using var cluster = await GrainDbCluster.StartAsync(
+            directory,
+            [1, 1, 1],
+            new StorageOptions(),
+            new Network(),
+            buriesFast: true,
+            (name, services) =>
+            {
+                if (name == "node3")
+                    services.AddSingleton<IIncomingGrainCallFilter>(answers);
+            }
+        );
+        Assert.Equal(NodeRow.CurrentRecordFormat, cluster.Service<MetaCache>(0).Current!.UsedFormat);
+
+        await cluster.StopAsync(Old);
+        answers.IsOn = true;
+        await cluster.RestartAsync(Old);
+        await cluster.UntilAsync(() => Task.FromResult(!cluster.Service<LiveNodes>(0).IsUp("node3")));
+
+        await cluster.StopAsync(1);
+        await cluster.RestartAsync(1);
+
+        await cluster.StopAsync(1);
+        var manifest = Path.Combine(directory.Path, "node2", "manifest.json");
+        var ofLastRelease = File.ReadAllText(manifest).Replace("\"format\":4", "\"format\":3", StringComparison.Ordinal);
+        File.WriteAllText(manifest, ofLastRelease);
+
+        var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
+
+        Assert.Contains("node node3 runs release 0.2.0 or earlier", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("0.3.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
+    }
+
+    private sealed class OldAnswers : IIncomingGrainCallFilter
+    {
+        public bool IsOn { get; set; }
+
+        public async Task Invoke(IIncomingGrainCallContext context)
+        {
+            await context.Invoke();
+            if (IsOn && context.Result is MetaKnowledge knowledge)
+                context.Result = knowledge with { RecordFormat = 0 };
+            else if (IsOn && context.Result is NodeReport report)
+                context.Result = report with { Version = null };
+        }
+    }
+}
