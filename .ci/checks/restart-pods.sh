@@ -13,7 +13,6 @@ kubectl() {
         exec*)
             case $(<"$STATES/$2"),$* in
                 down,*) return 1 ;;
-                old,*may-stop) echo 401 ;;
                 behind,*may-stop) echo 503 ;;
                 *) echo 200 ;;
             esac

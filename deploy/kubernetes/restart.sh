@@ -12,13 +12,7 @@ probe() { # pod path: prints the HTTP status, or nothing
         --write-out '%{http_code}' "https://localhost:8080/health/$2" 2>/dev/null || true
 }
 
-agrees() { # pod
-    case $(probe "$1" may-stop) in
-        200) ;;
-        401 | 404) [ "$(probe "$1" ready)" = 200 ] ;; # a version without that probe
-        *) return 1 ;;
-    esac
-}
+agrees() { [ "$(probe "$1" may-stop)" = 200 ]; } # pod
 
 all_agree() {
     local ordinal

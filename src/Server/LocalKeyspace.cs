@@ -101,7 +101,7 @@ public sealed partial class LocalKeyspace<T>
         {
             var found = await ReadAsync(key, cancellationToken);
             var value = change(found);
-            // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
+            // Only a key with an expiry needs Keep.
             var lifetime = found switch
             {
                 null => ttl,

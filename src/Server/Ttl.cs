@@ -5,7 +5,7 @@ public static class Ttl
 {
     /// <summary>
     /// The new value of a strong key expires exactly when the old one does. It never expires if the old one does not,
-    /// or if the key does not exist. During an upgrade, the put fails as unavailable until all nodes know this.
+    /// or if the key does not exist.
     /// </summary>
     public static readonly TimeSpan Keep = TimeSpan.MinValue;
 }

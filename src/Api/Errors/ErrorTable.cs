@@ -140,7 +140,7 @@ internal static class ErrorTable
             "backup_conflict",
             409,
             "The backup or restore cannot begin",
-            "The name is taken, another job runs, a node runs an earlier version, "
+            "The name is taken, another job runs, "
                 + "or this node has no directory for backups. The detail says which."
         ),
         NotApplied(

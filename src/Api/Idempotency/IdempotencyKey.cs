@@ -15,8 +15,7 @@ namespace GrainDb.Api.Idempotency;
 /// request without an effect, because it was refused or a check failed, stores nothing and runs again.
 /// <para>
 /// The IETF draft of the header (httpapi working group) has the key in quotes, but many clients send it bare. So
-/// <c>"a"</c> and <c>a</c> are the same key. Ranges store the form that was sent, because nodes of earlier versions
-/// only find that, and look for both forms.
+/// <c>"a"</c> and <c>a</c> are the same key. Ranges store the form that was sent, and look for both forms.
 /// </para>
 /// </summary>
 internal static class IdempotencyKey

@@ -82,7 +82,7 @@ internal sealed class RangeDeletion(IKeyValueStore keys, ITransactionStore trans
     }
 
     /// <summary>
-    /// A leader of an earlier version does not say which keys existed. The scan's number is near that.
+    /// An answer may lack which keys existed. The scan's number is near that.
     /// </summary>
     private static int CountDeleted(TransactResult result, ScanResult page) =>
         result.Existed.Count > 0 ? result.Existed.Count(existed => existed)

@@ -24,8 +24,7 @@ internal static class LeaseRoutes
             .WithName("grantLease")
             .WithSummary("Grant a lease")
             .WithDescription(
-                "A lease lives while you renew it. Keys that you put with it are deleted when it ends. "
-                    + "Unavailable while the cluster has a node of an earlier version."
+                "A lease lives while you renew it. Keys that you put with it are deleted when it ends."
             )
             .WithJsonBody(typeof(LeaseBody), required: true)
             .WithIdempotency()

@@ -4,8 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace GrainDb.Api.Requests;
 
 /// <summary>
-/// Whether an answer gives JSON values as text, byte for byte. Nodes of earlier versions refuse the parameter on most
-/// routes and ignore the header, so clients that meet both versions send the header.
+/// Whether an answer gives JSON values as text, byte for byte. A parameter or a header asks for that.
 /// </summary>
 internal static class ExactValues
 {

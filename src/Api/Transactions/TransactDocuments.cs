@@ -47,7 +47,7 @@ public sealed record TransactResultRow(
     IReadOnlyList<ScanRow>? Items
 )
 {
-    [Description("Of a delete: whether the key existed. It can be absent while the cluster is being upgraded.")]
+    [Description("Of a delete: whether the key existed.")]
     public bool? Existed { get; init; }
 
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]

@@ -121,7 +121,7 @@ internal sealed record NodeRow(
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all
-    /// nodes do. Zero, as of nodes of earlier versions: none.
+    /// nodes do. Zero in a row that 0.1.0 wrote.
     /// </summary>
     public int RecordFormat { get; init; }
 
@@ -138,7 +138,7 @@ internal sealed record NodeRow(
     public bool IsEmpty { get; init; }
 
     /// <summary>
-    /// Its settings that must be the same on every node, by name; null from nodes of earlier versions.
+    /// Its settings that must be the same on every node, by name; null in an old row.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public IReadOnlyDictionary<string, string>? Settings { get; init; }

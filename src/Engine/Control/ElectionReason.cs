@@ -48,6 +48,6 @@ internal enum ElectionReason
     /// <summary>A node is searching for the outcome of a transaction.</summary>
     TransactionSearch,
 
-    /// <summary>A node of another region or an earlier release asked. Such calls carry no reason.</summary>
+    /// <summary>A node of another region asked. Such calls carry no reason.</summary>
     Remote,
 }

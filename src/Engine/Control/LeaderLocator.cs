@@ -189,7 +189,7 @@ internal sealed class LeaderLocator(string self, RecentReports reports, ControlO
         public bool HasRequest { get; set; }
 
         /// <summary>
-        /// The last known leader has refused. In 0.2.0 it would campaign against its transferee, if asked.
+        /// The last known leader has refused. It may have handed the range over.
         /// </summary>
         public bool MayBeHandedOver { get; set; }
 

@@ -116,7 +116,7 @@ internal sealed class Supervision(
         else if (!campaign.IsRepeated)
             SupervisionLog.Standing(logger, range);
         var isElected = await nodes.AskToCampaignAsync(nodes.Self, range, campaign.Reason);
-        // Later voters of 0.2.0 take no turn for a range of sagas. A demand tries one node after the other.
+        // This range must not wait for the turns of later voters. A demand tries one node after the other.
         if (!isElected && campaign.Reason == ElectionReason.AlwaysLed)
             elections.Demand(range, campaign.Reason);
     }

@@ -20,7 +20,7 @@ internal static class ResolveCodec
 {
     public const int MaxDecisions = 4096;
 
-    /// <summary>Only for ranges that have logged terms of idempotency keys: earlier versions do not know it.</summary>
+    /// <summary>Drops the spare records of idempotency keys.</summary>
     public static readonly Resolution DropSpare = new(TransactionId.None, new Timestamp(4));
 
     public static void Encode(ReadOnlySpan<Resolution> resolutions, ArrayBufferWriter<byte> buffer)

@@ -300,8 +300,7 @@ internal sealed partial class ReplicatedLog
                 peer.RetryAt = After(_options.RetryPause);
                 break;
             case AppendOutcome.Accepted when request.HasForgotten:
-                // An older version that does not know of its loss: what it has says nothing about promises that it
-                // may have lost.
+                // It does not know of its loss: what it has says nothing about promises that it may have lost.
                 (peer.RetryAt, peer.Detail) = (
                     After(_options.RetryPause),
                     "it lost what it had acknowledged, and does not give its vote up"

@@ -14,8 +14,7 @@ internal sealed record EarlierResult(IdempotencyStamp Stamp, Timestamp Version, 
 }
 
 /// <summary>
-/// The results that were logged while the cluster had nodes of earlier versions. Those nodes apply the same records and
-/// read the same checkpoints, so these results follow their rule: they stay for
+/// The results that earlier releases logged without terms. They follow the rule of those releases: they stay for
 /// <see cref="TransactionLimits.IdempotencyRetention"/>, and the oldest go earlier if there are too many. Records with
 /// terms never push one out. The owner synchronizes.
 /// </summary>

@@ -28,8 +28,8 @@ public static class TransactionMemory
     public const int MaxDecisionsPerRange = 524_288;
 
     /// <summary>
-    /// The most bytes of keys and answers in the idempotency records that a range takes while the cluster has nodes of
-    /// earlier versions. Beyond it the oldest are removed.
+    /// The most bytes of keys and answers in the idempotency records that earlier releases logged without terms.
+    /// Beyond it the oldest are removed.
     /// </summary>
     public const int MaxIdempotencyBytesPerRange = 64 * 1024 * 1024;
 

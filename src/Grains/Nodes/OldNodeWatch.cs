@@ -107,7 +107,7 @@ internal sealed partial class OldNodeWatch(
     }
 
     [LoggerMessage(
-        1210,
+        1220,
         LogLevel.Error,
         "node {Node} runs release {Release}, which is too old for this cluster. It counts as down and gets no "
             + "replicas; stop it, and start it with this release"

@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>Carries the calls of the control plane out on Orleans.</summary>
 internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonitor health, IGrainFactory grains) : INodes
 {
-    /// <summary>The cause of an election travels in Orleans' request context, which earlier releases ignore.</summary>
+    /// <summary>The cause of an election travels in Orleans' request context.</summary>
     public const string ReasonKey = "graindb.election";
 
     public string Self => own.Name;

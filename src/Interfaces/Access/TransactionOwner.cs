@@ -11,7 +11,7 @@ namespace GrainDb.Interfaces.Access;
 /// owner without a call. There are two forms:
 /// <list type="bullet">
 /// <item>A <em>mark</em> is a hash of the other bytes and of the key's id. It keeps other keys out of a transaction,
-/// but a client can compute it for an id that it has made up. Nodes of earlier versions know only this form.</item>
+/// but a client can compute it for an id that it has made up. Only a node that cannot sign yet uses it.</item>
 /// <item>A <em>signature</em> also depends on the id of the database, which clients do not know.</item>
 /// </list>
 /// </summary>

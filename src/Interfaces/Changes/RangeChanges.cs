@@ -65,7 +65,7 @@ public sealed record RangeChanges
     [Id(10)]
     public Timestamp Hold { get; init; }
 
-    /// <summary>Whether expiries count as changes. Leaders of earlier versions ignore it.</summary>
+    /// <summary>Whether expiries count as changes.</summary>
     [Id(11)]
     public bool WithExpiries { get; init; }
 

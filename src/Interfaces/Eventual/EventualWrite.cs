@@ -51,8 +51,7 @@ public sealed record EventualWrite
     public CrdtOperation? Operation { get; init; }
 
     /// <summary>
-    /// When the value expires; zero where <see cref="TimeToLive"/> decides. That then has the time that is left, for
-    /// nodes of earlier versions, which read only that.
+    /// When the value expires; zero where <see cref="TimeToLive"/> decides. That then has the time that is left.
     /// </summary>
     [Id(7)]
     public Keys.Timestamp ExpiresAt { get; init; }

@@ -21,8 +21,8 @@ public sealed record RequestResult(
 )
 {
     /// <summary>
-    /// Whether its coordinator has guaranteed the key, and had room for it. Coordinators of earlier versions take every
-    /// key, so their results are kept only while there is room.
+    /// Whether its coordinator has guaranteed the key, and had room for it. Other results are kept only while there is
+    /// room.
     /// </summary>
     [Id(5)]
     public bool IsGuaranteed { get; init; }

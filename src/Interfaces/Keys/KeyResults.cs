@@ -114,8 +114,7 @@ public sealed record ReadResult : IFailable<ReadResult>
     public Timestamp Clock { get; init; }
 
     /// <summary>
-    /// When the version expires; zero for never. Null when the key was not found, or when a node of an earlier version
-    /// answered.
+    /// When the version expires; zero for never. Null when the key was not found.
     /// </summary>
     [Id(10)]
     public Timestamp? ExpiresAt { get; init; }
@@ -141,7 +140,7 @@ public readonly record struct ScanItem(
     [property: Id(3)] ReadOnlyMemory<byte> Value
 )
 {
-    /// <summary>When the version expires; zero for never, and when a node of an earlier version answered.</summary>
+    /// <summary>When the version expires; zero for never.</summary>
     [Id(4)]
     public Timestamp ExpiresAt { get; init; }
 
@@ -239,7 +238,7 @@ public sealed record HistoryResult : IFailable<HistoryResult>
     [Id(3)]
     public ServedBy? ServedBy { get; init; }
 
-    /// <summary>Whether there are older versions. Always false from a node of an earlier version.</summary>
+    /// <summary>Whether there are older versions.</summary>
     [Id(4)]
     public bool HasMore { get; init; }
 

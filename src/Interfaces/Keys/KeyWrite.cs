@@ -65,22 +65,21 @@ public sealed record KeyWrite(
     /// <summary>
     /// When the version expires, whatever its commit timestamp is; zero where <see cref="TimeToLive"/> decides. A
     /// partial change, like an increment, keeps the expiry of the version before it this way. <see cref="TimeToLive"/>
-    /// then has about the same value, for nodes of earlier versions, which read only that.
+    /// then has about the same value.
     /// </summary>
     [Id(6)]
     public Timestamp ExpiresAt { get; init; }
 
     /// <summary>
     /// The id of the API key that writes, which is stored with the version; zero for none. The HTTP API sets it. Other
-    /// callers leave it zero, because nodes of earlier versions cannot read such a version.
+    /// callers leave it zero.
     /// </summary>
     [Id(7)]
     public ulong Writer { get; init; }
 
     /// <summary>
     /// Whether a put expires exactly when the value that it replaces does. If the key does not exist,
-    /// <see cref="TimeToLive"/> decides. Refused with <see cref="Errors.ErrorCode.Unavailable"/> while the cluster has
-    /// nodes of earlier versions, which would remove the expiry.
+    /// <see cref="TimeToLive"/> decides.
     /// </summary>
     [Id(8)]
     public bool KeepsExpiry { get; init; }

@@ -3,7 +3,7 @@ namespace GrainDb.Interfaces.Nodes;
 /// <summary>How much of its memory budget a node uses. Each level includes what the lower ones do.</summary>
 public enum MemoryLevel
 {
-    /// <summary>Up to 70 %. Nodes of 0.2.0 and earlier always say this.</summary>
+    /// <summary>Up to 70 %.</summary>
     Ample,
 
     /// <summary>Above 70 %: the node collects garbage more often, and unloads idle ranges early.</summary>

@@ -21,13 +21,12 @@ public sealed record MetaKnowledge([property: Id(0)] Guid? DatabaseId, [property
     [Id(2)]
     public Timestamp AsOf { get; init; }
 
-    /// <summary>The node's clocks; null from a node of an earlier version.</summary>
+    /// <summary>The node's clocks.</summary>
     [Id(3)]
     public ClockReading? Clock { get; init; }
 
     /// <summary>
-    /// At least as high as every timestamp that the node has issued or received. Zero from a node of an earlier
-    /// version.
+    /// At least as high as every timestamp that the node has issued or received.
     /// </summary>
     [Id(4)]
     public Timestamp Newest { get; init; }

@@ -82,8 +82,7 @@ public sealed record ReplicaReport
     public UndecidedTransaction[]? Undecided { get; init; }
 
     /// <summary>
-    /// From the leader: the replicas that answer and keep up. Null from all others, and from a leader of
-    /// 0.2.0.
+    /// From the leader: the replicas that answer and keep up. Null from all others.
     /// </summary>
     [Id(30)]
     public Guid[]? CurrentFollowers { get; init; }

@@ -4,7 +4,7 @@ namespace GrainDb.Interfaces.Nodes;
 internal static class SettingDifferences
 {
     /// <summary>
-    /// Returns a sentence for each setting that has several values. A node of an earlier version tells none, and
+    /// Returns a sentence for each setting that has several values. A node whose row has none
     /// differs from nobody.
     /// </summary>
     public static IReadOnlyList<string> Describe(

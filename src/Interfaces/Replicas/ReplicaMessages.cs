@@ -347,7 +347,7 @@ public sealed record SnapshotChunk
     public required ReadOnlyMemory<byte> Block { get; init; }
 
     /// <summary>
-    /// A hash of all blocks, by which a transfer continues in a later epoch. Zero from a sender of 0.2.0.
+    /// A hash of all blocks, by which a transfer continues in a later epoch.
     /// </summary>
     [Id(11)]
     public ulong Fingerprint { get; init; }

@@ -31,7 +31,7 @@ public interface ITransactionGrain : IGrainWithStringKey
     [Alias("write")]
     Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout);
 
-    /// <summary>Buffers a delete, and tells whether the key exists. Earlier versions lack this method.</summary>
+    /// <summary>Buffers a delete, and tells whether the key exists.</summary>
     /// <remarks>The node's grain implements it. The body only lets released implementations compile and load.</remarks>
     [Alias("delete")]
     Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>

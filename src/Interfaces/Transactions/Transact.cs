@@ -231,8 +231,8 @@ public sealed record TransactResult : IFailable<TransactResult>
 
     /// <summary>
     /// With <see cref="TransactRequest.ReportsExisted"/>, one entry per write, in order: whether it deleted a key that
-    /// existed. Empty when not committed, when nothing was to be deleted, and when it is not known: a node of an
-    /// earlier version may have answered.
+    /// existed. Empty when not committed, when nothing was to be deleted, and when it is not known: a stored answer
+    /// may lack it.
     /// </summary>
     [Id(8)]
     public IReadOnlyList<bool> Existed { get; init; } = [];

@@ -25,7 +25,7 @@ public static class TransactionLimits
     public const int MaxIdempotencyAnswerBytes = 64 * 1024;
 
     /// <summary>
-    /// Most idempotency records that one range takes while the cluster has nodes of earlier versions. It removes the
+    /// Most idempotency records that a range keeps of those that earlier releases logged without terms. It removes the
     /// oldest ones beyond that.
     /// </summary>
     public const int MaxIdempotencyRecordsPerRange = 100_000;

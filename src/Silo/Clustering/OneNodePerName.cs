@@ -13,7 +13,7 @@ namespace GrainDb.Silo.Clustering;
 /// silo first declares it dead, so that it stops if it wakes up.
 /// </para>
 /// <para>
-/// Nodes of earlier versions do not check the name. A running node declares such a second node dead when it finds it.
+/// A running node that finds a second one of its name all the same declares that one dead.
 /// </para>
 /// </summary>
 internal sealed partial class OneNodePerName(

@@ -35,13 +35,14 @@ public sealed class OldNodeTests
         await cluster.StopAsync(Old);
         answers.IsOn = true;
         await cluster.RestartAsync(Old);
-        await cluster.UntilAsync(() => Task.FromResult(!cluster.Service<LiveNodes>(0).IsUp("node3")));
+        var (live, silo) = (cluster.Service<LiveNodes>(0), cluster.Service<ILocalSiloDetails>(Old).SiloAddress);
+        await cluster.UntilAsync(() => Task.FromResult(live.IsActive(silo) && !live.IsUp("node3")));
 
         await cluster.StopAsync(1);
         await cluster.RestartAsync(1);
 
+        var manifest = Path.Combine(cluster.Service<NodeOptions>(1).DataDirectory, "manifest.json");
         await cluster.StopAsync(1);
-        var manifest = Path.Combine(directory.Path, "node2", "manifest.json");
         var ofLastRelease = File.ReadAllText(manifest).Replace("\"format\":4", "\"format\":3", StringComparison.Ordinal);
         File.WriteAllText(manifest, ofLastRelease);
 
