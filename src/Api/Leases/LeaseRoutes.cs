@@ -23,9 +23,7 @@ internal static class LeaseRoutes
             .Map("POST", "/v1/leases", operations.Endpoint("lease_grant", leases.GrantAsync))
             .WithName("grantLease")
             .WithSummary("Grant a lease")
-            .WithDescription(
-                "A lease lives while you renew it. Keys that you put with it are deleted when it ends."
-            )
+            .WithDescription("A lease lives while you renew it. Keys that you put with it are deleted when it ends.")
             .WithJsonBody(typeof(LeaseBody), required: true)
             .WithIdempotency()
             .WithAnswer(StatusCodes.Status201Created, "The lease is alive.", typeof(LeaseView))

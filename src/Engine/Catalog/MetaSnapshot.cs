@@ -317,8 +317,8 @@ internal sealed class MetaSnapshot
 
     /// <summary>
     /// Whether all nodes know what came with a <see cref="NodeRow.RecordFormat"/>. A node that is down counts until it
-    /// is removed, and the <see cref="ClusterFormat"/> keeps others like it out. While the database is fresh, a node that
-    /// already votes may have no row yet.
+    /// is removed, and the <see cref="ClusterFormat"/> keeps others like it out. While the database is fresh, a node
+    /// that already votes may have no row yet.
     /// </summary>
     public bool AllNodesKnow(int recordFormat) =>
         !Catalog.IsFresh

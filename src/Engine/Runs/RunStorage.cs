@@ -249,7 +249,8 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         {
             return false; // the replica has left memory, or waits for its repair
         }
-        catch (Exception exception) when (exception is IOException or WalBrokenException or OutOfMemoryException or InvalidDataException)
+        catch (Exception exception)
+            when (exception is IOException or WalBrokenException or OutOfMemoryException or InvalidDataException)
         {
             Failed?.Invoke(exception);
             return false;

@@ -97,7 +97,8 @@ internal sealed class ReplicaManifest
         {
             Load(files, directory);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
         {
             // The node's storage meets it again, and reports it.
         }

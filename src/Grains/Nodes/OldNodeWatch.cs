@@ -31,11 +31,17 @@ internal sealed partial class OldNodeWatch(
     /// <summary>How long a round, or the start, waits for the other nodes. A later answer counts too.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan ConnectingPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PauseAtStart = TimeSpan.FromMilliseconds(50);
 
     private readonly ConcurrentDictionary<SiloAddress, int> _formats = new();
 
     protected override TimeSpan Period => TimeSpan.FromSeconds(1);
+
+    /// <summary>A view of the membership that lacks this node may lack others too.</summary>
+    private bool HaveAllAnswered =>
+        live.IsUp(node.Name)
+        && !live.IsConnecting
+        && live.Silos.All(other => other.Key == node.Name || _formats.ContainsKey(other.Value));
 
     /// <exception cref="NodeStartException">A running node is too old.</exception>
     protected override async Task StartedAsync(CancellationToken cancellationToken)
@@ -45,13 +51,16 @@ internal sealed partial class OldNodeWatch(
         try
         {
             var budget = new TimeBudget(Time, AnswerTimeout);
-            while (live.IsConnecting && !budget.IsOver)
-                await Task.Delay(ConnectingPause, Time, cancellationToken);
-            if (await FindTooOldAsync(cancellationToken) is [var old, ..])
-                throw new NodeStartException(
-                    $"node {node.Name}: node {old.Key} runs release 0.2.0 or earlier, which does not work with this "
-                        + "one. Upgrade all nodes to 0.3.0 first, or stop all nodes and then start them with this release"
-                );
+            do
+            {
+                if (await FindTooOldAsync(budget.Left, cancellationToken) is [var old, ..])
+                    throw new NodeStartException(
+                        $"node {node.Name}: node {old.Key} runs release 0.2.0 or earlier, which does not work with "
+                            + "this one. Upgrade all nodes to 0.3.0 first, or stop all nodes and then start them "
+                            + "with this release"
+                    );
+            } while (!HaveAllAnswered && await budget.TryPauseAsync(PauseAtStart, cancellationToken));
+
             storage.Admit();
         }
         finally
@@ -64,7 +73,7 @@ internal sealed partial class OldNodeWatch(
     {
         if (!await storage.Admission.WaitAsync(stopping))
             return;
-        foreach (var (name, silo) in await FindTooOldAsync(stopping))
+        foreach (var (name, silo) in await FindTooOldAsync(AnswerTimeout, stopping))
         {
             if (live.TryExclude(silo))
                 LogTooOld(Logger, name, _formats[silo] == BeforeFormats ? "0.2.0 or earlier" : "0.3.0");
@@ -74,13 +83,18 @@ internal sealed partial class OldNodeWatch(
             _formats.TryRemove(gone, out _);
     }
 
-    private async Task<List<KeyValuePair<string, SiloAddress>>> FindTooOldAsync(CancellationToken cancellationToken)
+    private async Task<List<KeyValuePair<string, SiloAddress>>> FindTooOldAsync(
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var others = live.Silos.Where(other => other.Key != node.Name).ToList();
         await Task.WhenAll(
-                others.Where(other => !_formats.ContainsKey(other.Value)).Select(other => AskAsync(other.Key, other.Value))
+                others
+                    .Where(other => !_formats.ContainsKey(other.Value))
+                    .Select(other => AskAsync(other.Key, other.Value))
             )
-            .WaitAsync(AnswerTimeout, Time, cancellationToken)
+            .WaitAsync(timeout, Time, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return others.FindAll(other =>

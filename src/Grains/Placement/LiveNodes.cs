@@ -118,7 +118,9 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
             return view;
 
         var silos = snapshot
-            .Members.Values.Where(member => member.Status == SiloStatus.Active && !excluded.Contains(member.SiloAddress))
+            .Members.Values.Where(member =>
+                member.Status == SiloStatus.Active && !excluded.Contains(member.SiloAddress)
+            )
             .GroupBy(member => member.Name, StringComparer.Ordinal)
             .ToDictionary(
                 named => named.Key,
@@ -127,7 +129,8 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
             );
         var elsewhere = (others?.Where(node => !silos.ContainsKey(node.Key)) ?? []).ToFrozenDictionary(
             node => node.Key,
-            node => node.Value.Silo is { } silo && excluded.Contains(silo) ? node.Value with { Silo = null } : node.Value,
+            node =>
+                node.Value.Silo is { } silo && excluded.Contains(silo) ? node.Value with { Silo = null } : node.Value,
             StringComparer.Ordinal
         );
         foreach (var (name, node) in elsewhere.Where(node => node.Value.Silo is not null))

@@ -24,45 +24,44 @@ public sealed class OldNodeTests
             new StorageOptions(),
             new Network(),
             buriesFast: true,
-            (name, services) =>
-            {
-                if (name == "node3")
-                    services.AddSingleton<IIncomingGrainCallFilter>(answers);
-            }
+            (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(answers)
         );
         Assert.Equal(NodeRow.CurrentRecordFormat, cluster.Service<MetaCache>(0).Current!.UsedFormat);
 
         await cluster.StopAsync(Old);
-        answers.IsOn = true;
+        var name = answers.Node = cluster.Nodes[Old].Name;
         await cluster.RestartAsync(Old);
         var (live, silo) = (cluster.Service<LiveNodes>(0), cluster.Service<ILocalSiloDetails>(Old).SiloAddress);
-        await cluster.UntilAsync(() => Task.FromResult(live.IsActive(silo) && !live.IsUp("node3")));
+        await cluster.UntilAsync(() => Task.FromResult(live.IsActive(silo) && !live.IsUp(name)));
 
         await cluster.StopAsync(1);
         await cluster.RestartAsync(1);
 
         var manifest = Path.Combine(cluster.Service<NodeOptions>(1).DataDirectory, "manifest.json");
         await cluster.StopAsync(1);
-        var ofLastRelease = File.ReadAllText(manifest).Replace("\"format\":4", "\"format\":3", StringComparison.Ordinal);
+        var ofLastRelease = File.ReadAllText(manifest)
+            .Replace("\"format\":4", "\"format\":3", StringComparison.Ordinal);
         File.WriteAllText(manifest, ofLastRelease);
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
 
-        Assert.Contains("node node3 runs release 0.2.0 or earlier", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"node {name} runs release 0.2.0 or earlier", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("0.3.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
     }
 
     private sealed class OldAnswers : IIncomingGrainCallFilter
     {
-        public bool IsOn { get; set; }
+        public string? Node { get; set; }
 
         public async Task Invoke(IIncomingGrainCallContext context)
         {
             await context.Invoke();
-            if (IsOn && context.Result is MetaKnowledge knowledge)
+            if (context.TargetId.Key.ToString() != Node)
+                return;
+            if (context.Result is MetaKnowledge knowledge)
                 context.Result = knowledge with { RecordFormat = 0 };
-            else if (IsOn && context.Result is NodeReport report)
+            else if (context.Result is NodeReport report)
                 context.Result = report with { Version = null };
         }
     }
