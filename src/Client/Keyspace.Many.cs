@@ -145,7 +145,7 @@ public sealed partial class Keyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>How many keys it deleted.</returns>
     /// <exception cref="GrainDbException">
-    /// A step failed. The outcome is that of this step; keys of earlier steps are gone.
+    /// A step failed. The outcome is unknown if earlier steps have deleted keys.
     /// </exception>
     public Task<long> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteRangeAsync(range, progress: null, cancellationToken);
@@ -178,8 +178,16 @@ public sealed partial class Keyspace<T>
         {
             var call = Call.Write(HttpMethod.Post, Call.WithCursor(path, cursor), session: _session)
                 .Named("delete_range", Name);
-            var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
-            (deleted, cursor) = (deleted + page.Deleted, page.Cursor);
+            try
+            {
+                var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
+                (deleted, cursor) = (deleted + page.Deleted, page.Cursor);
+            }
+            catch (GrainDbException refused) when (deleted > 0 && refused.Outcome == Outcome.NotApplied)
+            {
+                throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);
+            }
+
             progress?.Invoke(deleted);
         } while (cursor is not null);
         return deleted;

@@ -182,7 +182,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 cancellationToken
             );
             if (
-                answer.Failure is not { Code: Failure.VersionMismatch, Outcome: Outcome.NotApplied } lost
+                !answer.IsMismatch
                 || _transport.Time.GetElapsedTime(began) >= _transport.Timeout
             )
             {
@@ -193,7 +193,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 };
             }
 
-            ClientInstruments.CountRetry("update", Name, lost);
+            ClientInstruments.CountRetry("update", Name, answer.Failure!);
             await _transport.PauseAsync(Backoff.After(round), cancellationToken);
         }
     }
@@ -217,7 +217,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", "*"),
             cancellationToken
         );
-        return answer.Failure?.Code != Failure.VersionMismatch && answer.Require() is not null;
+        return !answer.IsMismatch && answer.Require() is not null;
     }
 
     /// <summary>Deletes a key if nobody has changed it.</summary>
@@ -231,7 +231,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             Write(HttpMethod.Delete, key, ttl: null, value: null).With("If-Match", Quote(version)),
             cancellationToken
         );
-        return answer.Failure?.Code != Failure.VersionMismatch && answer.Require() is not null;
+        return !answer.IsMismatch && answer.Require() is not null;
     }
 
     /// <summary>
@@ -380,7 +380,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         if (condition is not null)
             call.With(condition, version);
         var answer = await _transport.SendAsync(call, cancellationToken);
-        return condition is not null && answer.Failure?.Code == Failure.VersionMismatch
+        return condition is not null && answer.IsMismatch
             ? null
             : answer.Require().Version;
     }

@@ -26,6 +26,12 @@ public sealed class TransactionRequest
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
+    /// <summary>
+    /// Set this if you send the transaction again with its <see cref="IdempotencyKey"/>, after an unknown outcome or a
+    /// crash. The earlier call may still arrive. Failed checks are then remembered under the key, and hold for it too.
+    /// </summary>
+    public bool IsRepetition { get; init; }
+
     /// <summary>What else may happen meanwhile. Checks and increments hold in any case.</summary>
     public Isolation Isolation { get; init; }
 
@@ -158,6 +164,8 @@ public sealed class TransactionRequest
     {
         const string Path = "/v1/transact";
         const string MediaType = "application/json";
+        if (IsRepetition && IdempotencyKey is null)
+            throw new InvalidOperationException($"{nameof(IsRepetition)} needs an {nameof(IdempotencyKey)}.");
         var body = ToJson();
         var session = Session ?? _firstSession;
         var call =
@@ -167,14 +175,15 @@ public sealed class TransactionRequest
         // Reads can make the answer too long for a bundle.
         if (_writes.Count > 0 && _reads.Count == 0)
             call.Shareable(Writes.Keys.Select(first => new QualifiedKey(first.Keyspace, first.Key)).First());
-        var result = new TransactionResult(
-            this,
-            (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(
-                WireJson.Default.TransactDocument
-            )
+        call.MayArriveAgain = IsRepetition;
+        var document = (await transport.SendAsync(call.Exact(_readsExactly).Named("transact"), cancellationToken)).Read(
+            WireJson.Default.TransactDocument
         );
+        var result = new TransactionResult(this, document);
         foreach (var check in result.FailedChecks)
             _locksByCheck.GetValueOrDefault(check)?.NoteLoss();
+        if (!document.Committed)
+            RetryRules.RequireFinal(call, document.Final);
         return result;
     }
 

@@ -111,6 +111,7 @@ public static class GrainDbNode
         services.AddSingleton<RangeObserver>();
         services.AddSingleton<MajorityCheck>();
         services.AddSingleton<ReadRouting>();
+        services.AddSingleton<RefusalRanges>();
         services.AddSingleton<GarbageCollection>();
         services.AddSingleton<KeyspaceReplicas>();
         services.AddSingleton<KeyspaceCatalog>();

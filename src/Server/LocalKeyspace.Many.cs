@@ -141,23 +141,32 @@ public sealed partial class LocalKeyspace<T>
         KeyAddress.RefuseSystem(Name);
         var deletion = new RangeDeletion(_node.Keys, _node.Transactions);
         long deleted = 0;
-        do
+        try
         {
-            var page = await _node.RunAsync(
-                async () =>
-                    await deletion.StepAsync(
-                        Name,
-                        query,
-                        stamp: null,
-                        asked => asked,
-                        _node.Timeout,
-                        cancellationToken
-                    ),
-                cancellationToken
-            );
-            deleted += page.Deleted;
-            query = query with { ResumeKey = page.ResumeKey };
-        } while (query.ResumeKey is not null);
+            do
+            {
+                var page = await _node.RunAsync(
+                    async () =>
+                        await deletion.StepAsync(
+                            Name,
+                            query,
+                            stamp: null,
+                            asked => asked,
+                            _node.Timeout,
+                            cancellationToken
+                        ),
+                    cancellationToken
+                );
+                deleted += page.Deleted;
+                query = query with { ResumeKey = page.ResumeKey };
+            } while (query.ResumeKey is not null);
+        }
+        catch (GrainDbException refused) when (deleted > 0 && refused.Failure.Outcome == Outcome.NotApplied)
+        {
+            // Only the last step had no effect.
+            throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown });
+        }
+
         return deleted;
     }
 

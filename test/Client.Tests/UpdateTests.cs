@@ -29,7 +29,10 @@ public sealed class UpdateTests(ClusterFixture fixture)
     public async Task The_function_does_not_run_again_after_an_unknown_outcome()
     {
         await _numbers.PutAsync("uncertain", 1, cancellationToken: Ending);
-        using var handler = new FirstPutLost(() => _numbers.PutAsync("uncertain", 10, cancellationToken: Ending));
+        using var handler = new FirstPutLost(
+            () => _numbers.PutAsync("uncertain", 10, cancellationToken: Ending),
+            storesRefusals: false
+        );
         using var client = new GrainDbClient(
             new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
         );
@@ -42,10 +45,27 @@ public sealed class UpdateTests(ClusterFixture fixture)
         Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, runs));
     }
 
+    [Fact]
+    public async Task The_function_runs_again_when_the_refusal_holds_for_the_lost_put_too()
+    {
+        await _numbers.PutAsync("settled", 1, cancellationToken: Ending);
+        using var handler = new FirstPutLost(
+            () => _numbers.PutAsync("settled", 10, cancellationToken: Ending),
+            storesRefusals: true
+        );
+        using var client = new GrainDbClient(
+            new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
+        );
+
+        var stored = await client.Keyspace<long>("default").UpdateAsync("settled", Increment, cancellationToken: Ending);
+
+        Assert.Equal(11, stored.Value);
+    }
+
     private static long Increment(Entry<long>? entry) => (entry?.Value ?? 0) + 1;
 
     /// <summary>Breaks the connection of the first put, while somebody else writes.</summary>
-    private sealed class FirstPutLost(Func<Task> meanwhile) : DelegatingHandler(new SocketsHttpHandler())
+    private sealed class FirstPutLost(Func<Task> meanwhile, bool storesRefusals) : DelegatingHandler(new SocketsHttpHandler())
     {
         private bool _hasLost;
 
@@ -54,6 +74,8 @@ public sealed class UpdateTests(ClusterFixture fixture)
             CancellationToken cancellationToken
         )
         {
+            if (!storesRefusals)
+                request.Headers.Remove("GrainDb-Earlier-Unanswered");
             if (request.Method != HttpMethod.Put || _hasLost)
                 return await base.SendAsync(request, cancellationToken);
             _hasLost = true;

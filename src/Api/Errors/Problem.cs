@@ -31,6 +31,9 @@ public sealed record Problem
 
     public required string TraceId { get; init; }
 
+    [Description("true: no attempt with this Idempotency-Key takes effect, also no earlier one. Otherwise absent.")]
+    public bool? Final { get; init; }
+
     [Description("With version_mismatch: the key's version; null when the key does not exist.")]
     public string? CurrentVersion { get; init; }
 

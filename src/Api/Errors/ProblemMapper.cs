@@ -81,6 +81,8 @@ internal static class ProblemMapper
         writer.WriteString("code"u8, ErrorTable.Of(failure.Code).Name);
         writer.WriteString("outcome"u8, ErrorTable.NameOf(failure.Outcome));
         writer.WriteBoolean("retryable"u8, failure.Retryable);
+        if (failure.IsFinal)
+            writer.WriteBoolean("final"u8, value: true);
         if (failure.Code == ErrorCode.VersionMismatch)
         {
             if (failure.CurrentVersion.IsZero)

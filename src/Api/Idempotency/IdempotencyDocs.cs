@@ -12,11 +12,16 @@ internal static class IdempotencyDocs
         + "not take effect again. You get the original answer, or idempotency_answer_dropped if a large one was "
         + "dropped. The key stays up to 24 hours while there is room. A range that has no room for a new key refuses "
         + "the request with overloaded. Another request with the same key is refused if its first write is in the "
-        + "same range. Only requests that took effect are stored.";
+        + "same range. Only requests that took effect are stored, and refusals after GrainDb-Earlier-Unanswered.";
 
     private const string LifetimeText =
         "From 1s to 2m. The Idempotency-Key is guaranteed for this time only, and then stays while there is room. "
         + "For clients that send many keys, and repeat a request only for seconds.";
+
+    private const string UnansweredText =
+        "true: an earlier attempt with this Idempotency-Key had no answer, so it may still arrive. If a condition or "
+        + "a check does not hold, the refusal is then stored for all attempts, and the answer has \"final\":true. "
+        + "Any other refusal says nothing about the earlier attempt.";
 
     private const string BesideIdText =
         "1 to 255 printable ASCII characters, with or without quotes. Choose a new random key for each request. "
@@ -27,6 +32,11 @@ internal static class IdempotencyDocs
     public static TBuilder WithIdempotency<TBuilder>(this TBuilder builder)
         where TBuilder : IEndpointConventionBuilder =>
         builder.WithIdempotency(KeyText).WithHeader(IdempotencyKey.LifetimeHeader, LifetimeText);
+
+    /// <summary>For routes whose writes have conditions or checks.</summary>
+    public static TBuilder WithFinalRefusals<TBuilder>(this TBuilder builder)
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithHeader(IdempotencyKey.UnansweredHeader, UnansweredText);
 
     /// <summary>For routes that start a saga or an order, which have an id.</summary>
     public static TBuilder WithIdempotencyBesideId<TBuilder>(this TBuilder builder)

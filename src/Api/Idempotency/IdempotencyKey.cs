@@ -12,7 +12,8 @@ namespace GrainDb.Api.Idempotency;
 /// <summary>
 /// Reads <c>Idempotency-Key</c>. The client chooses a key for a request, and sends it again when it repeats the
 /// request. A range stores the key with the effect of the request, and returns the original answer to a repetition. A
-/// request without an effect, because it was refused or a check failed, stores nothing and runs again.
+/// request without an effect, because it was refused or a check failed, stores nothing and runs again, unless it has
+/// <see cref="UnansweredHeader"/>.
 /// <para>
 /// The IETF draft of the header (httpapi working group) has the key in quotes, but many clients send it bare. So
 /// <c>"a"</c> and <c>a</c> are the same key. Ranges store the form that was sent, and look for both forms.
@@ -24,6 +25,9 @@ internal static class IdempotencyKey
 
     /// <summary>Says that the client needs the key for a short time only.</summary>
     public const string LifetimeHeader = "GrainDb-Idempotency-Lifetime";
+
+    /// <summary>Says that an earlier attempt with the same key had no answer.</summary>
+    public const string UnansweredHeader = "GrainDb-Earlier-Unanswered";
 
     /// <summary>Response header of a repeated request that had already taken effect.</summary>
     public const string ReplayHeader = "GrainDb-Idempotent-Replay";
@@ -37,8 +41,16 @@ internal static class IdempotencyKey
         var lifetime = Headers.Single(context.Request.Headers, LifetimeHeader) is { } text
             ? Duration.Read(LifetimeHeader, text, TimeSpan.FromSeconds(1), TransactionLimits.MaxIdempotencyLifetime)
             : TimeSpan.Zero;
+        var followsUnanswered = Headers.Single(context.Request.Headers, UnansweredHeader) switch
+        {
+            null or "false" => false,
+            "true" => true,
+            _ => throw BadInput.Request($"{UnansweredHeader} must be true or false."),
+        };
         if (Headers.Single(context.Request.Headers, Header) is not { } key)
-            return lifetime == TimeSpan.Zero ? null : throw BadInput.Request($"{LifetimeHeader} needs an {Header}.");
+            return lifetime == TimeSpan.Zero && !followsUnanswered
+                ? null
+                : throw BadInput.Request($"{(followsUnanswered ? UnansweredHeader : LifetimeHeader)} needs an {Header}.");
         if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
             key = bare;
         if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)
@@ -47,9 +59,15 @@ internal static class IdempotencyKey
             );
         if (key.AsSpan().ContainsAnyExceptInRange(' ', '~'))
             throw BadInput.Request($"{Header} has characters other than printable ASCII.");
-        return Caller.Of(context)?.ScopeDigest is { } scopes
-            ? new(InScopes(scopes, key), lifetime, BinaryPrimitives.ReadUInt32LittleEndian(scopes))
-            : new(key, lifetime, Scope: 0);
+        var scopes = Caller.Of(context)?.ScopeDigest;
+        return new(
+            scopes is null ? key : InScopes(scopes, key),
+            lifetime,
+            scopes is null ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(scopes)
+        )
+        {
+            FollowsUnanswered = followsUnanswered,
+        };
     }
 
     /// <summary>

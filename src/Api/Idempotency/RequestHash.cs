@@ -74,6 +74,7 @@ internal sealed class RequestHash
             OtherKey = IdempotencyKey.OtherFormOf(key.Text),
             Lifetime = key.Lifetime,
             Scope = key.Scope,
+            FollowsUnanswered = key.FollowsUnanswered,
         };
 
     public RequestHash Add(string text) => Add(Encoding.UTF8.GetBytes(text));

@@ -120,6 +120,9 @@ public sealed record BatchResultRow(
     [Description("Of a delete: whether the key existed.")]
     public bool? Existed { get; init; }
 
+    [Description("Of a refusal: true if it holds for all attempts with this Idempotency-Key. Otherwise absent.")]
+    public bool? Final { get; init; }
+
     [Description("Of a read: when the key expires, RFC 3339; absent for never.")]
     public string? ExpiresAt { get; init; }
 

@@ -210,6 +210,7 @@ internal static class KeyRoutes
             .WithExactValues()
             .WithJsonBody(typeof(BatchBody), required: true)
             .WithIdempotency()
+            .WithFinalRefusals()
             .WithAnswer(
                 StatusCodes.Status200OK,
                 "One result per operation, each with the status that a single request would have.",
@@ -234,6 +235,7 @@ internal static class KeyRoutes
         builder
             .WithWriteConditions()
             .WithIdempotency()
+            .WithFinalRefusals()
             .WithQuery(Consistency.Parameter, "The same as GrainDb-Consistency.")
             .WithHeader(
                 Consistency.Header,

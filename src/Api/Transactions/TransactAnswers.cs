@@ -29,6 +29,8 @@ internal static class TransactAnswers
             writer.Json.WriteString("commitTimestamp"u8, result.CommitTimestamp.ToString());
         else
             WriteFailedChecks(writer.Json, body, result.FailedChecks);
+        if (result.IsFinal)
+            writer.Json.WriteBoolean("final"u8, value: true);
 
         writer.Json.WriteStartArray("results"u8);
         foreach (var read in result.Reads)

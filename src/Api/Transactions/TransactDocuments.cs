@@ -17,7 +17,11 @@ public sealed record TransactResults(
         IReadOnlyList<FailedCheck>? FailedChecks,
     [property: Description("One result per read in order, then, if committed, one per write in order.")]
         IReadOnlyList<TransactResultRow> Results
-);
+)
+{
+    [Description("true: no attempt with this Idempotency-Key commits, also no earlier one. Otherwise absent.")]
+    public bool? Final { get; init; }
+}
 
 /// <summary>A check that did not hold.</summary>
 public sealed record FailedCheck(

@@ -234,6 +234,7 @@ internal static class TransactionRoutes
             .WithResponseHeader(KeyHeaders.ReadTimestamp, "Without writes: the snapshot that was read.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token, which includes this commit or snapshot.")
             .WithIdempotency()
+            .WithFinalRefusals()
             .WithErrors([
                 .. KeyRouteDocs.ReadErrors,
                 ErrorCode.IdempotencyAnswerDropped,

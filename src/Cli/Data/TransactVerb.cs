@@ -24,6 +24,10 @@ internal sealed class TransactVerb : Verb
         "ID",
         "Runs with the same ID and document take effect once within ten minutes."
     );
+    private readonly Option<bool> _repetition = OptionTypes.Flag(
+        "--repetition",
+        "An earlier run with this ID had an unknown outcome. A failed check then holds for both."
+    );
 
     public TransactVerb()
         : base(
@@ -39,10 +43,13 @@ internal sealed class TransactVerb : Verb
     {
         Add(_file);
         Add(_idempotencyKey);
+        Add(_repetition);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
+        if (context.Get(_repetition) && context.Get(_idempotencyKey) is null)
+            throw new VerbException("--repetition needs --idempotency-key.");
         var body = JsonInput.ToUtf8(
             await context.ReadInputAsync(context.Get(_file), MaxDocumentBytes, cancellationToken)
         );
@@ -51,7 +58,10 @@ internal sealed class TransactVerb : Verb
             request.Items("writes").Count > 0
                 ? Call.Write(HttpMethod.Post, Path, context.Get(_idempotencyKey), body, Connection.JsonType)
                 : Call.Harmless(HttpMethod.Post, Path, body, Connection.JsonType);
+        call.MayArriveAgain = context.Get(_repetition);
         var answer = await context.Connection.ReadAsync(call, cancellationToken);
+        if (!answer.Flag("committed"))
+            RetryRules.RequireFinal(call, answer.Flag("final"));
         if (context.Output.IsJson)
             context.Output.Json(json => json.WriteRawValue(answer.GetRawText()));
         else

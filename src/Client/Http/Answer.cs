@@ -51,6 +51,9 @@ internal sealed class Answer
     /// <summary>Null for a success.</summary>
     public Failure? Failure { get; private set; }
 
+    /// <summary>Whether the write's condition did not hold, and no attempt of it can take effect.</summary>
+    public bool IsMismatch => Failure is { Code: Failure.VersionMismatch, Outcome: Outcome.NotApplied };
+
     /// <summary>
     /// The version, from the ETag; empty if the answer has none. A proxy that compresses may have made the ETag weak.
     /// </summary>

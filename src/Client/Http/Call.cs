@@ -60,6 +60,8 @@ internal sealed class Call
     /// <summary>Whether an attempt had an unknown outcome. It may lie in a node that hangs, and arrive later.</summary>
     public bool MayArriveAgain { get; set; }
 
+    private bool HasKey { get; init; }
+
     /// <summary>Whether the client drew its idempotency key, so that nobody repeats it after the time limit.</summary>
     private bool HasDrawnKey { get; init; }
 
@@ -104,6 +106,7 @@ internal sealed class Call
             Session = session,
             IsInTransaction = isInTransaction,
             IsWrite = true,
+            HasKey = true,
             HasDrawnKey = idempotencyKey is null,
         }.With("Idempotency-Key", idempotencyKey ?? Guid.NewGuid().ToString("N"));
 
@@ -185,10 +188,13 @@ internal sealed class Call
             limit,
             repeatsFor
         );
-        if (Body is not { } body)
+        if (Body is null && (Method == HttpMethod.Get || Method == HttpMethod.Head))
             return request;
-        request.Content = new ReadOnlyMemoryContent(body);
-        if (MediaType is not null)
+
+        // SocketsHttpHandler silently sends a request without content again if the connection ends before the answer.
+        // It then reports only what became of the last one, such as that it could not connect.
+        request.Content = new ReadOnlyMemoryContent(Body.GetValueOrDefault());
+        if (Body is not null && MediaType is not null)
             request.Content.Headers.TryAddWithoutValidation("Content-Type", Checked("Content-Type", MediaType));
         return request;
     }
@@ -215,6 +221,8 @@ internal sealed class Call
         write(to, "GrainDb-Timeout", Durations.Format(limit));
         if (HasDrawnKey && repeatsFor is { } time)
             write(to, "GrainDb-Idempotency-Lifetime", Durations.Format(time + KeyMargin));
+        if (HasKey && MayArriveAgain)
+            write(to, "GrainDb-Earlier-Unanswered", "true");
         if (Session?.Token is { } token)
             write(to, "GrainDb-Session", token);
     }

@@ -15,6 +15,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
     public const string KeyNotFound = "key_not_found";
     public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";
+    public const string OutcomeUnknown = "outcome_unknown";
     public const string TooManySiblings = "too_many_siblings";
     public const string TransactionConflict = "txn_conflict";
     public const string TransactionExpired = "txn_expired";
@@ -24,6 +25,9 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 
     /// <summary>Whether the same request can succeed later.</summary>
     public bool IsTemporary { get; init; }
+
+    /// <summary>Whether the database has stored the refusal, so that it holds for all attempts.</summary>
+    public bool IsFinal { get; init; }
 
     /// <summary>How long the server asks to wait; zero when it does not.</summary>
     public TimeSpan RetryAfter { get; init; }
@@ -59,6 +63,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
                     .. (problem.Keys ?? []).Select(named => new QualifiedKey(named.Keyspace ?? "", named.ReadKey())),
                 ],
                 IsTemporary = problem.Retryable,
+                IsFinal = problem.Final,
                 RetryAfter = retryAfter,
                 IsOfEndpoint = isOfEndpoint,
             };

@@ -30,7 +30,8 @@ internal static class RetryRules
     /// <summary>
     /// Returns what the caller of a request is told after its last attempt. Whoever refuses that one may know nothing
     /// about an earlier attempt, which may have taken effect elsewhere. So the outcome stays unknown once it was,
-    /// unless the database says that the request took effect, or that the transaction has ended.
+    /// unless the database says that the request took effect, that its refusal is final, or that the transaction has
+    /// ended.
     /// </summary>
     public static Failure Conclude(Failure last, Call call, bool isEarlierUnknown)
     {
@@ -38,12 +39,26 @@ internal static class RetryRules
         if (!call.IsWrite)
             return last with { Outcome = Outcome.NotApplied };
         return
-            isEarlierUnknown && last.Outcome != Outcome.Applied && !(call.IsInTransaction && IsOverForTransaction(last))
+            isEarlierUnknown && last is { Outcome: not Outcome.Applied, IsFinal: false } && !(call.IsInTransaction && IsOverForTransaction(last))
             ? last with
             {
                 Outcome = Outcome.Unknown,
             }
             : last;
+    }
+
+    /// <summary>Checks that the failed checks of a transaction hold for all its attempts.</summary>
+    /// <param name="call">The transaction.</param>
+    /// <param name="isFinal">Whether the database says so.</param>
+    /// <exception cref="GrainDbException">An earlier attempt may still commit.</exception>
+    public static void RequireFinal(Call call, bool isFinal)
+    {
+        if (call.IsWrite && call.MayArriveAgain && !isFinal)
+            throw new GrainDbException(
+                Failure.OutcomeUnknown,
+                Outcome.Unknown,
+                "A check does not hold now, but an earlier attempt had no answer, and may still commit."
+            );
     }
 
     /// <summary>

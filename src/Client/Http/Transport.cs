@@ -97,7 +97,7 @@ internal sealed class Transport : IDisposable
     private async Task<Answer> RepeatAsync(Call call, CancellationToken cancellationToken)
     {
         var began = _time.GetTimestamp();
-        var isUnknown = false;
+        var isUnknown = call.IsWrite && call.MayArriveAgain;
         var left = Timeout;
         var range = call.LeaderOf is { } key ? _leaders?.Find(key) : null;
         for (var attempts = 1; ; attempts++)
@@ -301,6 +301,10 @@ internal sealed class Transport : IDisposable
         return _endpoints.AreAllUntrusted ? answer.With(failure with { IsTemporary = false }) : answer;
     }
 
+    /// <remarks>
+    /// A connection that did not come about proves that nothing was sent only because the handler never repeats a write
+    /// (<see cref="Call.ToRequest"/>).
+    /// </remarks>
     private static Failure Explain(Endpoints.Endpoint endpoint, Exception exception) =>
         exception switch
         {

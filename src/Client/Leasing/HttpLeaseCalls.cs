@@ -87,7 +87,7 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
         (exception as GrainDbException)?.Failure switch
         {
             { Code: LeaseEnded } => FailureKind.LeaseEnded,
-            { Code: Failure.VersionMismatch } => FailureKind.VersionMismatch,
+            { Code: Failure.VersionMismatch, Outcome: Outcome.NotApplied } => FailureKind.VersionMismatch,
             { Code: CursorCompacted } => FailureKind.CursorCompacted,
             { IsTemporary: true } or { Outcome: Outcome.Unknown } => FailureKind.Temporary,
             _ => FailureKind.Final,

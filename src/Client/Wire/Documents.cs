@@ -12,7 +12,8 @@ internal sealed record ProblemDocument(
     string? Outcome,
     string? Detail,
     bool Retryable,
-    List<RowDocument>? Keys
+    List<RowDocument>? Keys,
+    bool Final
 );
 
 /// <summary>The kind of a keyspace.</summary>
@@ -50,7 +51,8 @@ internal sealed record TransactDocument(
     bool Committed,
     string? CommitTimestamp,
     List<FailedCheck>? FailedChecks,
-    List<RowDocument> Results
+    List<RowDocument> Results,
+    bool Final
 );
 
 /// <summary>A check that did not hold.</summary>

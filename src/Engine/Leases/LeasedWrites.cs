@@ -135,6 +135,17 @@ public sealed class LeasedWrites(
         return WriteResult.Failed(Busy("others kept creating and deleting the key"));
     }
 
+    /// <summary>Returns the keys that a valid transaction writes, with the head of each lease for its rows.</summary>
+    internal IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> KeysOf(TransactRequest request)
+    {
+        foreach (var write in request.Writes)
+        {
+            yield return (write.Keyspace, write.Write.Key);
+            if (write.Lease is { } id && LeaseRows.Of(keyspaceOf(id), id) is var lease)
+                yield return (lease.Keyspace, lease.Head);
+        }
+    }
+
     /// <returns>Null if a list of keys has changed meanwhile. Nothing was written then.</returns>
     private async Task<TransactResult?> AttemptAsync(
         TransactRequest request,

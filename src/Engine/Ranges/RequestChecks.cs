@@ -32,7 +32,9 @@ internal sealed class RequestChecks(Leadership leadership)
     {
         if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
-        if (request.Writes.Length is 0 or > MaxWritesPerCommit)
+
+        // A stamp alone stores a refusal.
+        if (request is { Writes.Length: > MaxWritesPerCommit } or { Writes: [], Idempotency: null })
             return RangeFailures.Invalid(
                 $"{request.Writes.Length} writes in one commit; it must be 1 to {MaxWritesPerCommit}"
             );

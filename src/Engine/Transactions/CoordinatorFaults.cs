@@ -27,6 +27,6 @@ internal static class CoordinatorFaults
         NoReadValidation = new(),
         // A prepare without an answer counts as prepared.
         AssumePrepared = new(),
-        // A read-only transaction uses its own node's clock for its snapshot.
+        // A read-only transaction, or a scan of several pages, uses its own node's clock for its snapshot.
         TrustOwnClock = new();
 }

@@ -4,11 +4,11 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// Chooses the snapshot of a read-only transaction at the present time. The timestamp is at or above everything that
-/// was acknowledged before the transaction began. So no version above it is uncertain, and the snapshot never moves. It
-/// is the highest of all nodes' clocks, because a node that acknowledges a commit has a clock at or above its
-/// timestamp. If a node does not answer, or its clock is off, the maximum offset is added to this node's clock, and the
-/// transaction waits until that time.
+/// Chooses the present snapshot of a read-only transaction, a backup, or a scan of several pages. The timestamp is at
+/// or above everything that was acknowledged before the reader began. So no version above it is uncertain, and the
+/// snapshot never moves. It is the highest of all nodes' clocks, because a node that acknowledges a commit has a clock
+/// at or above its timestamp. If a node does not answer, or its clock is off, the maximum offset is added to this
+/// node's clock, and the reader waits until that time.
 /// </summary>
 public static class PresentSnapshot
 {
@@ -47,7 +47,19 @@ public static class PresentSnapshot
     public static async Task<Timestamp> SettleAsync(CoordinatorContext context, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(context);
-        var began = context.Clock.Now();
+        return await SettleAsync(context, context.Clock.Now(), cancellationToken);
+    }
+
+    /// <summary>
+    /// The same for a reader that has drawn <paramref name="began"/> from this node's clock. If no other clock is above
+    /// that, it is the result.
+    /// </summary>
+    internal static async Task<Timestamp> SettleAsync(
+        CoordinatorContext context,
+        Timestamp began,
+        CancellationToken cancellationToken
+    )
+    {
         if (CoordinatorFaults.TrustOwnClock)
             return began;
         var started = context.Time.GetTimestamp();

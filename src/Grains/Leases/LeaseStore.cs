@@ -5,6 +5,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -17,6 +18,7 @@ namespace GrainDb.Grains.Leases;
 /// <summary>Leases as this node offers them: checks a request, and gives it to the engine.</summary>
 internal sealed class LeaseStore(
     ILeaseRanges ranges,
+    RefusalRanges refusals,
     LeaseHomes homes,
     MetaCache meta,
     NodeStorage storage,
@@ -113,19 +115,43 @@ internal sealed class LeaseStore(
     )
     {
         var write = new TransactWrite(keyspace, put with { Condition = default }, Increment: null) { Lease = id };
-        return (LeaseId.Check(id) ?? Check(new TransactRequest { Writes = [write] })) is { } refusal
-            ? WriteResult.Failed(refusal)
-            : await _writes.PutAsync(id, keyspace, put, idempotency, new(time, timeout), cancellationToken);
+        var request = new TransactRequest { Writes = [write] };
+        if ((LeaseId.Check(id) ?? Check(request)) is { } refusal)
+            return WriteResult.Failed(refusal);
+        var budget = new TimeBudget(time, timeout);
+        return await (
+            idempotency is null
+                ? RunAsync()
+                : new FinalRefusal(refusals, idempotency, _writes.KeysOf(request), budget).WriteAsync(
+                    RunAsync,
+                    cancellationToken
+                )
+        );
+
+        ValueTask<WriteResult> RunAsync() =>
+            new(_writes.PutAsync(id, keyspace, put, idempotency, budget, cancellationToken));
     }
 
     public async Task<TransactResult> TransactAsync(
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) =>
-        Check(request) is { } refusal
-            ? TransactResult.Failed(refusal)
-            : await _writes.TransactAsync(request, new(time, timeout), cancellationToken);
+    )
+    {
+        if (Check(request) is { } refusal)
+            return TransactResult.Failed(refusal);
+        var budget = new TimeBudget(time, timeout);
+        return await (
+            request.Idempotency is { } stamp
+                ? new FinalRefusal(refusals, stamp, _writes.KeysOf(request), budget).TransactAsync(
+                    RunAsync,
+                    cancellationToken
+                )
+                : RunAsync()
+        );
+
+        ValueTask<TransactResult> RunAsync() => new(_writes.TransactAsync(request, budget, cancellationToken));
+    }
 
     /// <remarks>The ranges of leases refuse nothing for lack of memory, so that live leases can be renewed.</remarks>
     private async Task<LeaseResult> GrantInAsync(

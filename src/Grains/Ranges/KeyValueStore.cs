@@ -1,14 +1,16 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
+using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Ranges;
 
@@ -18,18 +20,42 @@ namespace GrainDb.Grains.Ranges;
 /// <see cref="RangeCalls"/>.
 /// </summary>
 internal sealed class KeyValueStore(
-    NodeOptions node,
     MetaCache meta,
     MetaRequests requests,
     LocalRanges local,
     RangeCalls calls,
     ReadRouting routing,
     FailoverFence failovers,
-    HybridLogicalClock clock,
+    RefusalRanges refusals,
+    CoordinatorContext context,
     TimeProvider time
 ) : IKeyValueStore
 {
-    public async ValueTask<WriteResult> WriteAsync(
+    public ValueTask<WriteResult> WriteAsync(
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        options.Idempotency is { } stamp
+            ? WriteStampedAsync(keyspace, write, options, stamp, new(time, timeout), cancellationToken)
+            : RunWriteAsync(keyspace, write, options, timeout, cancellationToken);
+
+    private ValueTask<WriteResult> WriteStampedAsync(
+        string keyspace,
+        KeyWrite write,
+        WriteOptions options,
+        IdempotencyStamp stamp,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        new FinalRefusal(refusals, stamp, [(keyspace, write.Key)], budget).WriteAsync(
+            () => RunWriteAsync(keyspace, write, options, budget.Left, cancellationToken),
+            cancellationToken
+        );
+
+    private async ValueTask<WriteResult> RunWriteAsync(
         string keyspace,
         KeyWrite write,
         WriteOptions options,
@@ -260,17 +286,17 @@ internal sealed class KeyValueStore(
     {
         // What the session has seen may come from a node whose clock is ahead: a scan that names its own present must
         // lie above it.
-        clock.TryReceive(consistency.Seen);
+        context.Clock.TryReceive(consistency.Seen);
         return calls.RunAsync(
             snapshot =>
                 snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(NoKeyspace(keyspace)))
                 : (FamilyFailure(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
                 : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
-                    ? ScanRestoredAsync(map, query, consistency)
+                    ? ScanRestoredAsync(map, query, consistency, cancellationToken)
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
                     ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
-                : new ScanPlan(map, query, consistency, clock, node.Name).RunAsync(routing),
+                : new ScanPlan(map, query, consistency, context, routing).RunAsync(cancellationToken),
             isWrite: false,
             waitsForLeader: !consistency.LocalOnly,
             timeout,
@@ -283,7 +309,7 @@ internal sealed class KeyValueStore(
     /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume
     /// keys end with the timestamp of this one's creation.
     /// </summary>
-    private async ValueTask<ScanResult> ScanRestoredAsync(KeyspaceMap map, ScanQuery query, ReadConsistency consistency)
+    private async ValueTask<ScanResult> ScanRestoredAsync(KeyspaceMap map, ScanQuery query, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         var mark = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);
@@ -296,9 +322,9 @@ internal sealed class KeyValueStore(
                 ResumeKey = query.ResumeKey?[..^mark.Length],
             },
             consistency,
-            clock,
-            node.Name
-        ).RunAsync(routing);
+            context,
+            routing
+        ).RunAsync(cancellationToken);
         return page.ResumeKey is { } next ? page with { ResumeKey = [.. next, .. mark] } : page;
     }
 
@@ -391,7 +417,7 @@ internal sealed class KeyValueStore(
     /// </summary>
     private WriteResult Seen(WriteResult result)
     {
-        clock.TryReceive(result.Version);
+        context.Clock.TryReceive(result.Version);
         return result;
     }
 

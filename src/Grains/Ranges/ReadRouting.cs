@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -23,7 +24,7 @@ internal sealed class ReadRouting(
     RangeCalls calls,
     IGrainFactory grains,
     TimeProvider time
-)
+) : IRangeScans
 {
     /// <summary>
     /// How long a replica may think before the leader is asked instead; no bound where there is no instead.
@@ -49,13 +50,10 @@ internal sealed class ReadRouting(
                 leader => leader.ReadAsync(request)
             );
 
-    /// <param name="range">The range to read.</param>
-    /// <param name="request">What to scan.</param>
-    /// <param name="present">
-    /// At which snapshot a leader reads where the request names none; zero leaves that to it.
-    /// </param>
     public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
     {
+        if (!request.MayReadEarlier && !request.AsOf.IsZero)
+            request = request with { Consistency = For(request.AsOf, request.Consistency) };
         var ofLeader = request.AsOf.IsZero ? request with { AsOf = present } : request;
         return IsForLeader(range, request.Consistency, request.AsOf, request.Reader)
             ? calls.Leader(range.Id).ScanAsync(ofLeader)

@@ -4,6 +4,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -19,6 +20,7 @@ namespace GrainDb.Grains.Transactions;
 internal sealed class TransactionStore(
     CoordinatorContext context,
     OneRequestRuns runs,
+    RefusalRanges refusals,
     ILeasedTransactions leased,
     TransactionSearch search,
     TransactionRegions regions,
@@ -381,7 +383,20 @@ internal sealed class TransactionStore(
     ) =>
         request.Writes.Any(static write => write.Lease is not null)
             ? new(leased.TransactAsync(request, timeout, cancellationToken))
-            : runs.RunAsync(request, timeout, cancellationToken);
+        : request is { Idempotency: { } stamp, Writes.Count: > 0 }
+            ? TransactStampedAsync(request, stamp, new(time, timeout), cancellationToken)
+        : runs.RunAsync(request, timeout, cancellationToken);
+
+    private ValueTask<TransactResult> TransactStampedAsync(
+        TransactRequest request,
+        IdempotencyStamp stamp,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        new FinalRefusal(refusals, stamp, FinalRefusal.KeysOf(request), budget).TransactAsync(
+            () => runs.RunAsync(request, budget.Left, cancellationToken),
+            cancellationToken
+        );
 
     /// <param name="transaction">The transaction.</param>
     /// <param name="ask">The call, with the time that the transaction's node may use.</param>

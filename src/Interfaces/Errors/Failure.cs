@@ -45,6 +45,10 @@ public sealed record Failure(
     [Id(8)]
     public ConflictReason Conflict { get; init; }
 
+    /// <summary>Whether the refusal is stored under the idempotency key, so that no attempt applies.</summary>
+    [Id(9)]
+    public bool IsFinal { get; init; }
+
     /// <summary>Whether the same request can succeed later.</summary>
     public bool Retryable =>
         Code

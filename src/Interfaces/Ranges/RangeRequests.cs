@@ -4,7 +4,10 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Interfaces.Ranges;
 
 /// <summary>Writes of one range that commit together at one timestamp, or not at all.</summary>
-/// <param name="Writes">Distinct routing keys; every condition must hold.</param>
+/// <param name="Writes">
+/// Distinct routing keys; every condition must hold. Empty to store only <see cref="Idempotency"/>, which leaders
+/// before 0.4.0 refuse.
+/// </param>
 /// <param name="Generation">Generation of the range descriptor that the caller used.</param>
 [GenerateSerializer, Immutable, Alias("graindb.range-write")]
 public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: Id(1)] long Generation)

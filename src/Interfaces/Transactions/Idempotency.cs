@@ -42,6 +42,13 @@ public sealed record IdempotencyStamp(
     /// </summary>
     [Id(5)]
     public uint Scope { get; init; }
+
+    /// <summary>
+    /// Whether an earlier attempt with this key had no answer, and may still arrive. If a condition or a check does not
+    /// hold, that refusal is then stored under the key, so that it holds for all attempts.
+    /// </summary>
+    [Id(6)]
+    public bool FollowsUnanswered { get; init; }
 }
 
 /// <summary>The stored result of a request with an idempotency key.</summary>

@@ -237,6 +237,12 @@ public sealed record TransactResult : IFailable<TransactResult>
     [Id(8)]
     public IReadOnlyList<bool> Existed { get; init; } = [];
 
+    /// <summary>
+    /// Whether the failed checks are stored under the request's idempotency key, so that no attempt commits.
+    /// </summary>
+    [Id(9)]
+    public bool IsFinal { get; init; }
+
     /// <summary>A failed transaction.</summary>
     public static TransactResult Failed(Failure failure) => new() { Failure = failure };
 }

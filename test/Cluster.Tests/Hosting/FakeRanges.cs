@@ -13,6 +13,7 @@ using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -90,15 +91,26 @@ internal sealed class FakeRanges
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
         Fence = new FailoverFence(options, Cache, Clock);
+        var ranges = new TransactionRanges(Cache, Requests, Calls, Fence);
         Keys = new KeyValueStore(
-            options,
             Cache,
             Requests,
             local,
             Calls,
             new ReadRouting(options, Cache, Live, local, Calls, grains, Time),
             Fence,
-            Clock,
+            new RefusalRanges(Cache, Calls),
+            new CoordinatorContext
+            {
+                Ranges = ranges,
+                Resolutions = new NodeResolutions(ranges, Time),
+                Clock = Clock,
+                Time = Time,
+                Node = node,
+                MaxValueBytes = KeyLimits.DefaultMaxValueBytes,
+                Random = () => 1,
+                ReadClocks = () => Task.FromResult<Timestamp?>(Timestamp.Zero),
+            },
             Time
         );
     }

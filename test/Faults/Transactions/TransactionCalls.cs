@@ -58,6 +58,8 @@ internal sealed class TransactionCalls : IDisposable
                 Encoding.UTF8,
                 body.StartsWith('{') ? "application/json" : "text/plain"
             );
+        else if (method == HttpMethod.Delete)
+            request.Content = new ByteArrayContent([]);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(Patience.Client);
         try

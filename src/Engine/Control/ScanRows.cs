@@ -2,7 +2,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Ranges;
+namespace GrainDb.Engine.Control;
 
 /// <summary>
 /// The rows of the ranges of a scan, with the user's keys. Most scans lie in one range, whose list is then taken as it

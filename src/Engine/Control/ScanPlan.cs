@@ -1,83 +1,93 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Ranges;
+namespace GrainDb.Engine.Control;
 
 /// <summary>
 /// One page of a scan over the ranges of a keyspace, one after the other, all at one snapshot.
 /// Under hash partitioning the ranges are walked in hash order, and the bounds of the user's keys filter.
+/// <para>
+/// Invariant: the snapshot of a linearizable first page has everything that was acknowledged before in the scan's whole
+/// interval, not only in the page. Later pages are reads of the past, and can correct nothing.
+/// </para>
 /// </summary>
 internal sealed class ScanPlan
 {
     private readonly KeyspaceMap _map;
-    private readonly HybridLogicalClock _clock;
     private readonly ScanQuery _query;
     private readonly ReadConsistency _consistency;
+    private readonly CoordinatorContext _context;
+    private readonly IRangeScans _ranges;
     private readonly KeyInterval? _filter;
-    private readonly string _node;
-    private byte[] _start = [];
+    private byte[] _start;
     private byte[]? _end;
 
     public ScanPlan(
         KeyspaceMap map,
         ScanQuery query,
         ReadConsistency consistency,
-        HybridLogicalClock clock,
-        string node
+        CoordinatorContext context,
+        IRangeScans ranges
     )
     {
-        _map = map;
-        _clock = clock;
-        _node = node;
-        _query = query;
-        _consistency = consistency;
+        (_map, _query, _consistency, _context, _ranges) = (map, query, consistency, context, ranges);
+        (_start, _end) = ScanBounds.Of(query, map.Keyspace.Partitioning);
         var hashed = map.Keyspace.Partitioning == KeyspacePartitioning.Hash;
         _filter =
             hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
     }
 
-    /// <summary>
-    /// One range knows its own present best. Over several, the snapshot must not lie before what any of them has
-    /// already answered, by whatever clock: where a leader has something that may have been acknowledged before, the
-    /// page is read anew at that timestamp. Nothing of it was given to anybody yet.
-    /// </summary>
-    public async ValueTask<ScanResult> RunAsync(ReadRouting routing)
+    public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
     {
-        if (
-            _map.Ranges.Count > 1
-            && _query.AsOf.IsZero
-            && _consistency.Level != ReadLevel.Linearizable
-            && _map.Keyspace.Regions is not null
-            && await RunAsync(routing, _clock.Now(), reader: null, mayReadEarlier: true)
-                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } fromReplicas
-        )
-        {
-            return fromReplicas;
-        }
+        if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero)
+            return await RunAsync(Timestamp.Zero, reader: null);
 
-        if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero || _consistency.Level != ReadLevel.Linearizable)
-            return await RunAsync(routing, _map.Ranges.Count > 1 ? _clock.Now() : Timestamp.Zero, reader: null);
-        var present = _clock.Now();
-        var reader = new TransactionReader(
-            TransactionId.None,
-            present.Add(_clock.MaxOffset),
-            [new ObservedClock(_node, present)]
-        );
-        while (true)
-        {
-            var result = await RunAsync(routing, present, reader);
-            if (result.UncertainAt <= present)
-                return result;
-            present = result.UncertainAt;
-        }
+        // A leader knows the present of its whole range.
+        if (_consistency.Level == ReadLevel.Linearizable)
+            return _map.IndexOf(_start) == _map.LastIndexBelow(_end)
+                ? await RunAsync(Timestamp.Zero, reader: null)
+                : await ReadPresentAsync(cancellationToken);
+
+        return
+            _map.Keyspace.Regions is not null
+            && await RunAsync(_context.Clock.Now(), reader: null, mayReadEarlier: true)
+                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } fromReplicas
+            ? fromReplicas
+            : await RunAsync(_context.Clock.Now(), reader: null);
     }
 
-    /// <param name="routing">Who serves.</param>
+    /// <summary>
+    /// Reads the first page of several ranges by this node's clock, which may be behind. Where a leader has something
+    /// newer in the page that may have been acknowledged before, the page is read anew at that timestamp. Nobody checks
+    /// the rest of the interval, so a page with a cursor needs a snapshot at or above the clocks of all nodes.
+    /// </summary>
+    private async ValueTask<ScanResult> ReadPresentAsync(CancellationToken cancellationToken)
+    {
+        var began = _context.Clock.Now();
+        var reader = new TransactionReader(
+            TransactionId.None,
+            began.Add(_context.Clock.MaxOffset),
+            [new ObservedClock(_context.Node, began)]
+        );
+        var present = began;
+        var page = await RunAsync(present, reader);
+        while (page.UncertainAt > present)
+        {
+            present = page.UncertainAt;
+            page = await RunAsync(present, reader);
+        }
+
+        if (page.ResumeKey is null)
+            return page;
+        var settled = await PresentSnapshot.SettleAsync(_context, began, cancellationToken);
+        return settled <= present ? page : await RunAsync(settled, reader: null);
+    }
+
     /// <param name="present">
     /// At which snapshot leaders read where the request names none; zero leaves that to the one range. A replica that
     /// does not lead names the snapshot that it can serve, and the ranges behind it are read at the same.
@@ -88,7 +98,6 @@ internal sealed class ScanPlan
     /// are never equally fresh, and their leaders are remote.
     /// </param>
     private async ValueTask<ScanResult> RunAsync(
-        ReadRouting routing,
         Timestamp present,
         TransactionReader? reader,
         bool mayReadEarlier = false
@@ -97,7 +106,7 @@ internal sealed class ScanPlan
         var (at, staleness) = (_query.AsOf, default(TimeSpan?));
         while (true)
         {
-            var (page, isComplete) = await ReadAsync(routing, present, reader, mayReadEarlier, at, staleness);
+            var (page, isComplete) = await ReadAsync(present, reader, mayReadEarlier, at, staleness);
             if (isComplete)
                 return page;
             (at, staleness) = (page.ReadTimestamp, page.Staleness);
@@ -106,7 +115,6 @@ internal sealed class ScanPlan
 
     /// <returns>The page; or the answer of a range that has only an earlier snapshot.</returns>
     private async ValueTask<(ScanResult Page, bool IsComplete)> ReadAsync(
-        ReadRouting routing,
         Timestamp present,
         TransactionReader? reader,
         bool mayReadEarlier,
@@ -133,11 +141,11 @@ internal sealed class ScanPlan
                 range.Generation
             )
             {
-                Consistency = mayReadEarlier ? _consistency : ReadRouting.For(at, _consistency),
+                Consistency = _consistency,
                 MayReadEarlier = mayReadEarlier,
                 Reader = reader,
             };
-            var page = await routing.ScanAsync(range, scan, present);
+            var page = await _ranges.ScanAsync(range, scan, present);
             if (page.Failure is not null || !page.UncertainAt.IsZero)
                 return (page, true);
             if (mayReadEarlier && page.ReadTimestamp < at)
