@@ -181,10 +181,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
                 found is null ? call.With("If-None-Match", "*") : call.With("If-Match", Quote(found.Version)),
                 cancellationToken
             );
-            if (
-                !answer.IsMismatch
-                || _transport.Time.GetElapsedTime(began) >= _transport.Timeout
-            )
+            if (!answer.IsMismatch || _transport.Time.GetElapsedTime(began) >= _transport.Timeout)
             {
                 var version = answer.Require().Version;
                 return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt)
@@ -380,9 +377,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
         if (condition is not null)
             call.With(condition, version);
         var answer = await _transport.SendAsync(call, cancellationToken);
-        return condition is not null && answer.IsMismatch
-            ? null
-            : answer.Require().Version;
+        return condition is not null && answer.IsMismatch ? null : answer.Require().Version;
     }
 
     private Call Write(HttpMethod method, Key key, TimeSpan? ttl, Blob? value) =>

@@ -110,12 +110,18 @@ public sealed class LateAttemptTests(ClusterFixture fixture)
     [Fact]
     public async Task Calls_of_a_bundle_that_said_no_have_no_effect_when_the_bundle_arrives()
     {
-        var network = new DelayingHandler { Delays = request => request.RequestUri!.AbsolutePath == "/v1/bundle", HoldsOthers = true };
+        var network = new DelayingHandler
+        {
+            Delays = request => request.RequestUri!.AbsolutePath == "/v1/bundle",
+            HoldsOthers = true,
+        };
         var direct = fixture.Client.Keyspace("default");
         var keys = Enumerable.Range(0, 32).Select(number => $"late/bundle/{number}").ToList();
         using var client = Connect(network);
 
-        var deleted = await Task.WhenAll(keys.Select(key => client.Keyspace("default").DeleteIfExistsAsync(key, Ending)));
+        var deleted = await Task.WhenAll(
+            keys.Select(key => client.Keyspace("default").DeleteIfExistsAsync(key, Ending))
+        );
         await direct.PutManyAsync(keys.Select(key => ((Key)key, (Blob)"kept")), cancellationToken: Ending);
         var late = await network.DeliverAsync();
 

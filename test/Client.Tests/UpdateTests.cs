@@ -57,7 +57,9 @@ public sealed class UpdateTests(ClusterFixture fixture)
             new Transport(ClusterFixture.OptionsFor(fixture.Cluster), handler, TimeProvider.System)
         );
 
-        var stored = await client.Keyspace<long>("default").UpdateAsync("settled", Increment, cancellationToken: Ending);
+        var stored = await client
+            .Keyspace<long>("default")
+            .UpdateAsync("settled", Increment, cancellationToken: Ending);
 
         Assert.Equal(11, stored.Value);
     }
@@ -65,7 +67,8 @@ public sealed class UpdateTests(ClusterFixture fixture)
     private static long Increment(Entry<long>? entry) => (entry?.Value ?? 0) + 1;
 
     /// <summary>Breaks the connection of the first put, while somebody else writes.</summary>
-    private sealed class FirstPutLost(Func<Task> meanwhile, bool storesRefusals) : DelegatingHandler(new SocketsHttpHandler())
+    private sealed class FirstPutLost(Func<Task> meanwhile, bool storesRefusals)
+        : DelegatingHandler(new SocketsHttpHandler())
     {
         private bool _hasLost;
 

@@ -50,7 +50,9 @@ internal static class IdempotencyKey
         if (Headers.Single(context.Request.Headers, Header) is not { } key)
             return lifetime == TimeSpan.Zero && !followsUnanswered
                 ? null
-                : throw BadInput.Request($"{(followsUnanswered ? UnansweredHeader : LifetimeHeader)} needs an {Header}.");
+                : throw BadInput.Request(
+                    $"{(followsUnanswered ? UnansweredHeader : LifetimeHeader)} needs an {Header}."
+                );
         if (key.Length > TransactionLimits.MaxIdempotencyKeyLength && Unquote(key) is { } bare)
             key = bare;
         if (key.Length is 0 or > TransactionLimits.MaxIdempotencyKeyLength)

@@ -39,7 +39,9 @@ internal static class RetryRules
         if (!call.IsWrite)
             return last with { Outcome = Outcome.NotApplied };
         return
-            isEarlierUnknown && last is { Outcome: not Outcome.Applied, IsFinal: false } && !(call.IsInTransaction && IsOverForTransaction(last))
+            isEarlierUnknown
+            && last is { Outcome: not Outcome.Applied, IsFinal: false }
+            && !(call.IsInTransaction && IsOverForTransaction(last))
             ? last with
             {
                 Outcome = Outcome.Unknown,

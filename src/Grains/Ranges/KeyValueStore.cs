@@ -309,7 +309,12 @@ internal sealed class KeyValueStore(
     /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume
     /// keys end with the timestamp of this one's creation.
     /// </summary>
-    private async ValueTask<ScanResult> ScanRestoredAsync(KeyspaceMap map, ScanQuery query, ReadConsistency consistency, CancellationToken cancellationToken)
+    private async ValueTask<ScanResult> ScanRestoredAsync(
+        KeyspaceMap map,
+        ScanQuery query,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken
+    )
     {
         var mark = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);

@@ -23,8 +23,11 @@ public sealed class ScanPlanTests
     [InlineData("ordered", true, true)]
     [InlineData("hashed", false, true)]
     [InlineData("ordered", false, false)]
-    public void Every_page_has_what_was_acknowledged_before_the_first(string keyspace, bool reverse, bool hearsClocks) =>
-        Assert.DoesNotContain(Enumerable.Range(1, Seeds), seed => MissesAWrite(seed, keyspace, reverse, hearsClocks));
+    public void Every_page_has_what_was_acknowledged_before_the_first(
+        string keyspace,
+        bool reverse,
+        bool hearsClocks
+    ) => Assert.DoesNotContain(Enumerable.Range(1, Seeds), seed => MissesAWrite(seed, keyspace, reverse, hearsClocks));
 
 #if DEBUG
     [Fact]

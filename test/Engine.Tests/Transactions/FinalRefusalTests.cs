@@ -107,7 +107,10 @@ public sealed class FinalRefusalTests
 
         Assert.All([refused, late], result =>
         {
-            Assert.Equal((false, true, refused.CommitTimestamp), (result.Committed, result.IsFinal, result.CommitTimestamp));
+            Assert.Equal(
+                (false, true, refused.CommitTimestamp),
+                (result.Committed, result.IsFinal, result.CommitTimestamp)
+            );
             Assert.Equal([1], result.FailedChecks);
             Assert.Equal("then"u8.ToArray(), Assert.Single(result.Reads).Item!.Value.Value.ToArray());
         });
@@ -146,7 +149,13 @@ public sealed class FinalRefusalTests
                 new("", "read"u8.ToArray(), CheckKind.Exists, default, default),
                 new("", "job"u8.ToArray(), CheckKind.Exists, default, default),
             ],
-            Reads = [.. Enumerable.Repeat(new TransactRead("", "read"u8.ToArray(), IsScan: false, End: null, Limit: 1), reads)],
+            Reads =
+            [
+                .. Enumerable.Repeat(
+                    new TransactRead("", "read"u8.ToArray(), IsScan: false, End: null, Limit: 1),
+                    reads
+                ),
+            ],
             Writes = [new("", RangeRig.Put("done", "1"), Increment: null)],
             Idempotency = stamp,
         };

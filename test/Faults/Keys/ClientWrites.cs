@@ -1,0 +1,281 @@
+using System.Net.Http.Json;
+using GrainDb.Client;
+using GrainDb.Faults.Recording;
+
+namespace GrainDb.Faults.Keys;
+
+/// <summary>The writes of the client whose effects can be read.</summary>
+/// <param name="steady">Prepares and checks. It must outwait every outage.</param>
+/// <param name="lease">Lives as long as the test.</param>
+/// <param name="token">Ends the test.</param>
+internal sealed class ClientWrites(GrainDbClient steady, Lease lease, CancellationToken token)
+{
+    private const string Strong = "default";
+    private const string Second = "second";
+    private const string Written = "written";
+    private const string Definition = """
+        {"steps":[{"name":"wait","service":"inventory","action":"reserve","compensation":"release","waitFor":"go"}]}
+        """;
+
+    private static readonly (string Name, string Conflict)[] Eventual =
+    [
+        ("siblings", "siblings"),
+        ("counters", "crdt:counter"),
+        ("sets", "crdt:orset"),
+        ("maps", "crdt:lwwmap"),
+        ("registers", "crdt:register"),
+    ];
+
+    private readonly Keyspace<Blob> _keys = steady.Keyspace(Strong);
+
+    public static async Task<ClientWrites> CreateAsync(string url, GrainDbClient steady, CancellationToken token)
+    {
+        // One partition each, because every start opens them anew.
+        using var http = ClientPatience.Unhurried.NewHttpClient();
+        foreach (var (name, conflict) in Eventual)
+        {
+            var settings = new
+            {
+                family = "eventual",
+                conflict,
+                partitions = 1,
+            };
+            using var created = await http.PutAsJsonAsync(new Uri($"{url}/v1/keyspaces/{name}"), settings, token);
+            created.EnsureSuccessStatusCode();
+        }
+
+        await steady.CreateKeyspaceAsync(Second, cancellationToken: token);
+        await steady.Sagas.DefineAsync("waits", 1, Definition, token);
+        return new(steady, await steady.GrantLeaseAsync(TimeSpan.FromHours(1), token), token);
+    }
+
+    /// <summary>Those whose condition is false when they are called.</summary>
+    public IEnumerable<ClientWrite> Refused() =>
+        [
+            new("refused add", (db, key) => AddAsync(db.Keyspace(Strong), key), WasWrittenAsync)
+            {
+                Prepare = PutAsync,
+                Tempt = DeleteAsync,
+            },
+            new(
+                "refused add with a lease",
+                (db, key) => AddAsync(db.Keyspace(Strong).With(lease), key),
+                WasWrittenAsync
+            )
+            {
+                Prepare = PutAsync,
+                Tempt = DeleteAsync,
+            },
+            new("refused delete", (db, key) => db.Keyspace(Strong).DeleteIfExistsAsync(key, token), WasDeletedAsync)
+            {
+                Tempt = PutAsync,
+            },
+            new("failed check in one range", (db, key) => CheckAndPutAsync(db, key, Strong), WasWrittenAsync)
+            {
+                Tempt = PutAsync,
+            },
+            new("failed check in two ranges", (db, key) => CheckAndPutAsync(db, key, Second), WasWrittenAsync)
+            {
+                Tempt = PutAsync,
+            },
+        ];
+
+    public IEnumerable<ClientWrite> All() => [.. Refused(), .. OfStrongKeys(), .. OfEventualKeys(), .. OfOthers()];
+
+    private static Func<GrainDbClient, string, Task<bool>> Does(Func<GrainDbClient, string, Task> call) =>
+        async (db, name) =>
+        {
+            await call(db, name);
+            return true;
+        };
+
+    private IEnumerable<ClientWrite> OfStrongKeys() =>
+        [
+            new("put", Does((db, key) => db.Keyspace(Strong).PutAsync(key, Written, null, token)), WasWrittenAsync),
+            new("add", (db, key) => AddAsync(db.Keyspace(Strong), key), WasWrittenAsync),
+            new("add with a lease", (db, key) => AddAsync(db.Keyspace(Second).With(lease), key), WasWrittenAsync),
+            new(
+                "update",
+                Does((db, key) => db.Keyspace(Strong).UpdateAsync(key, _ => Written, null, token)),
+                WasWrittenAsync
+            )
+            {
+                Prepare = PutAsync,
+            },
+            new(
+                "update of a version",
+                async (db, key) =>
+                    await db.Keyspace(Strong).TryUpdateAsync(key, Written, await VersionAsync(key), null, token)
+                        is not null,
+                WasWrittenAsync
+            )
+            {
+                Prepare = PutAsync,
+            },
+            Deletes("delete", Does((db, key) => db.Keyspace(Strong).DeleteAsync(key, token))),
+            Deletes("delete if exists", (db, key) => db.Keyspace(Strong).DeleteIfExistsAsync(key, token)),
+            Deletes("delete of a version", async (db, key) =>
+                await db.Keyspace(Strong).TryDeleteAsync(key, await VersionAsync(key), token)
+            ),
+            Deletes("delete by range", async (db, key) =>
+                await db.Keyspace(Strong).DeleteRangeAsync(KeyRange.Between(key, $"{key}!"), token) > 0
+            ),
+            new(
+                "increment",
+                Does((db, key) => db.Keyspace(Strong).IncrementAsync(key, cancellationToken: token)),
+                key => _keys.ExistsAsync(key, token)
+            ),
+            new(
+                "put many",
+                Does((db, key) => db.Keyspace(Strong).PutManyAsync([((Key)key, (Blob)Written)], null, token)),
+                WasWrittenAsync
+            ),
+            new("check in two ranges", (db, key) => CheckAndPutAsync(db, key, Second), WasWrittenAsync)
+            {
+                Prepare = PutAsync,
+            },
+            new("transaction in one range", Does((db, key) => TransactAsync(db, key, [Strong])), WasWrittenAsync),
+            new(
+                "transaction in two ranges",
+                Does((db, key) => TransactAsync(db, key, [Strong, Second])),
+                WasWrittenAsync
+            ),
+            new(
+                "lock",
+                async (db, key) =>
+                {
+                    await using var held = await db.Keyspace(Strong).TryLockAsync(key, Written, null, token);
+                    return held is not null;
+                },
+                WasWrittenAsync
+            ),
+        ];
+
+    private IEnumerable<ClientWrite> OfEventualKeys()
+    {
+        var siblings = steady.EventualKeyspace("siblings");
+        return
+        [
+            new(
+                "eventual put",
+                Does((db, key) => db.EventualKeyspace("siblings").PutAsync(key, Written, context: null, null, token)),
+                async key => (await siblings.GetAsync(key, token)).Values.Count > 0
+            ),
+            new(
+                "eventual delete",
+                (db, key) => db.EventualKeyspace("siblings").DeleteIfExistsAsync(key, token),
+                async key => (await siblings.GetAsync(key, token)).Values.Count == 0
+            )
+            {
+                Prepare = key => siblings.PutAsync(key, "before", context: null, null, token),
+            },
+            new(
+                "counter",
+                Does((db, key) => db.Counters("counters").IncrementAsync(key, cancellationToken: token)),
+                async key => await steady.Counters("counters").GetAsync(key, token) != 0
+            ),
+            new("add to a set", Does((db, key) => db.Sets("sets").AddAsync(key, [Written], token)), async key =>
+                (await steady.Sets("sets").GetAsync(key, token)).Count > 0
+            ),
+            new("remove from a set", Does((db, key) => db.Sets("sets").RemoveAsync(key, [Written], token)), async key =>
+                (await steady.Sets("sets").GetAsync(key, token)).Count == 0
+            )
+            {
+                Prepare = key => steady.Sets("sets").AddAsync(key, [Written], token),
+            },
+            new(
+                "field of a map",
+                Does((db, key) => db.Maps<string>("maps").SetAsync(key, "field", Written, token)),
+                async key => (await steady.Maps<string>("maps").GetAsync(key, token)).Count > 0
+            ),
+            new(
+                "register",
+                Does((db, key) => db.Registers<string>("registers").SetAsync(key, Written, token)),
+                async key => await steady.Registers<string>("registers").GetAsync(key, token) is not null
+            ),
+        ];
+    }
+
+    private IEnumerable<ClientWrite> OfOthers() =>
+        [
+            new("start a saga", Does((db, id) => db.Sagas.StartAsync("waits", id, token)), HasSagaAsync),
+            new("pause a saga", Does((db, id) => db.Sagas.PauseAsync(id, token)), async id =>
+                (await steady.Sagas.GetAsync(id, token)).IsPaused
+            )
+            {
+                Prepare = id => steady.Sagas.StartAsync("waits", id, token),
+            },
+            new(
+                "create a keyspace",
+                Does(
+                    async (db, name) =>
+                    {
+                        await db.CreateKeyspaceAsync(name, cancellationToken: token);
+                        await steady.DeleteKeyspaceAsync(name, token); // each would lengthen every start
+                    }
+                ),
+                HasKeyspaceAsync
+            ),
+            new("delete a keyspace", Does((db, name) => db.DeleteKeyspaceAsync(name, token)), async name =>
+                !await HasKeyspaceAsync(name)
+            )
+            {
+                Prepare = name => steady.CreateKeyspaceAsync(name, cancellationToken: token),
+            },
+        ];
+
+    private ClientWrite Deletes(string kind, Func<GrainDbClient, string, Task<bool>> call) =>
+        new(kind, call, WasDeletedAsync) { Prepare = PutAsync };
+
+    private Task PutAsync(string key) => _keys.PutAsync(key, "before", null, token);
+
+    private Task DeleteAsync(string key) => _keys.DeleteAsync(key, token);
+
+    private async Task<string> VersionAsync(string key) => (await _keys.GetAsync(key, token))!.Version;
+
+    private async Task<bool> AddAsync(Keyspace<Blob> keys, string key) =>
+        await keys.TryAddAsync(key, Written, null, token) is not null;
+
+    private async Task<bool> CheckAndPutAsync(GrainDbClient db, string key, string into)
+    {
+        var request = new TransactionRequest()
+            .CheckExists(db.Keyspace(Strong), key)
+            .Put(db.Keyspace(into), key, Written);
+        return (await db.TransactAsync(request, token)).IsCommitted;
+    }
+
+    private Task TransactAsync(GrainDbClient db, string key, string[] keyspaces) =>
+        db.TransactAsync(
+            async transaction =>
+            {
+                foreach (var keyspace in keyspaces)
+                    await transaction.PutAsync(db.Keyspace(keyspace), key, Written, cancellationToken: token);
+            },
+            cancellationToken: token
+        );
+
+    private async Task<bool> WasWrittenAsync(string key) =>
+        await _keys
+            .HistoryAsync(key, token)
+            .Concat(steady.Keyspace(Second).HistoryAsync(key, token))
+            .AnyAsync(version => !version.IsDeleted && version.Value.Text == Written, token);
+
+    private async Task<bool> WasDeletedAsync(string key) =>
+        await _keys.HistoryAsync(key, token).AnyAsync(version => version.IsDeleted, token);
+
+    private async Task<bool> HasKeyspaceAsync(string name) =>
+        (await steady.ListKeyspacesAsync(token)).Any(keyspace => keyspace.Name == name);
+
+    private async Task<bool> HasSagaAsync(string id)
+    {
+        try
+        {
+            await steady.Sagas.GetAsync(id, token);
+            return true;
+        }
+        catch (GrainDbException missing) when (missing.Code == "saga_not_found")
+        {
+            return false;
+        }
+    }
+}
