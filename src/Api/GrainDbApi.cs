@@ -244,6 +244,8 @@ public static class GrainDbApi
             routes.MapRecovery(
                 new RecoveryApi(recovery, services.GetService<IBackups>(), services.GetRequiredService<ApiOptions>())
             );
+        if (services.GetService<IRangeDamage>() is { } damage)
+            routes.MapGiveUp(new GiveUpApi(damage, services.GetRequiredService<ApiOptions>()));
         app.MapProblems();
         app.MapOpenApi($"/openapi/{DocumentName}.json").Needs(Permission.Manual).WithCacheControl(Caching.Revalidated);
         return app;

@@ -42,6 +42,7 @@ internal static class NodeServices
         typeof(IBackups),
         typeof(IFailover),
         typeof(IRecovery),
+        typeof(IRangeDamage),
         typeof(IRegions),
     ];
 

@@ -121,6 +121,7 @@ public static class Verbs
             new RegionsVerb(),
             new FailoverVerb(),
             new RecoverVerb(),
+            new GiveUpVerb(),
             new PlanVerb(),
             new DrainVerb(),
             new Command(

@@ -152,6 +152,7 @@ public static class GrainDbNode
         services.AddPart<DueSplits>();
         services.AddPart<NodeInstruments>();
         services.AddPart<DiskWatch>();
+        services.AddPart<DescriptorWatch>();
         services.AddPart<MemoryWatch>();
         services.AddPart<RangeAvailability>();
         services.AddSingleton<IdleGarbage>();

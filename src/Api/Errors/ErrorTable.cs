@@ -254,7 +254,7 @@ internal static class ErrorTable
             500,
             Outcome.Unknown,
             "Damaged data",
-            "A file of this range is damaged. The range serves nothing until an operator repairs it."
+            "A file of this range is damaged. The detail names it, and the keys if only some cannot be read."
         ),
         new(
             ErrorCode.Internal,

@@ -151,7 +151,7 @@ internal sealed class RangesApi(IClusterView cluster, IEventualStore eventual, A
             : TypedResults.Accepted($"/v1/ranges/{range}", new RangeRepair("repair", "running", range.Value));
     }
 
-    private static RangeId Parse(string id) =>
+    internal static RangeId Parse(string id) =>
         long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
             ? new RangeId(value)
             : throw BadInput.Of(

@@ -33,16 +33,22 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
         return TypedResults.Accepted($"/v1/operations/{operation.Id}", operation);
     }
 
+    /// <summary>Refuses what cannot be the plan of a preview.</summary>
+    public static void CheckPlan(string? confirm)
+    {
+        if (confirm is { } plan && !(plan.Length == 16 && plan.All(char.IsAsciiHexDigitLower)))
+            throw BadInput.Request(
+                $"confirm is '{QueryParameters.Shorten(plan)}'; it must be the 16 hex digits of the preview's plan. "
+                    + "Leave it out to get one."
+            );
+    }
+
     private static RecoveryRequest Bind(RecoveryBody body)
     {
         var lost = body.LostNodes ?? [];
         if (lost.Count > MaxLostNodes || lost.Any(node => node is not { Length: > 0 and <= MaxNameLength }))
             throw BadInput.Request($"lostNodes must be the names of at most {MaxLostNodes} nodes.");
-        if (body.Confirm is { } plan && !(plan.Length == 16 && plan.All(char.IsAsciiHexDigitLower)))
-            throw BadInput.Request(
-                $"confirm is '{QueryParameters.Shorten(plan)}'; it must be the 16 hex digits of the preview's plan. "
-                    + "Leave it out to get one."
-            );
+        CheckPlan(body.Confirm);
         return body.Keyspace is null || KeyspaceName.IsValid(body.Keyspace)
             ? new(lost, body.Keyspace)
             : throw BadInput.Request(
@@ -58,7 +64,9 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
             stranded.Range.End is { } end ? Base64Url.EncodeToString(end) : null,
             [.. stranded.Lost.Select(voter => voter.Node)],
             stranded.Source?.Replica.Node,
-            stranded.Source is null ? 0 : stranded.Content?.Keys,
+            stranded.Source is null ? 0
+                : stranded.Content is { IsDamaged: false } content ? content.Keys
+                : null,
             (stranded.Content?.UpTo ?? stranded.Source?.Last) is { IsZero: false } last ? Rfc3339.Format(last) : null
         );
 

@@ -37,8 +37,38 @@ internal sealed record StrandedRangeView(
     [property: Description("The routing key after it; null for the last range.")] string? End64,
     [property: Description("The nodes of its lost voters.")] IReadOnlyList<string> Lost,
     [property: Description("The node of the newest replica that remains.")] string? Source,
-    [property: Description("Null if the preview had no time to count them.")] long? Keys,
+    [property: Description("Null if the preview had no time to count them, or has met damage.")] long? Keys,
     [property: Description("Later writes are lost. RFC 3339; null if the source has no record.")] string? LastRecordAt
+);
+
+/// <summary>The body of <c>POST /v1/ranges/{id}/give-up</c>.</summary>
+internal sealed record GiveUpBody
+{
+    [Description("The plan of a preview. Without it the answer is the preview, and nothing is done.")]
+    public string? Confirm { get; init; }
+}
+
+/// <summary>The keys of a range that no replica can read.</summary>
+internal sealed record GiveUpView(
+    [property: Description("Send it back to confirm.")] string Plan,
+    [property: Description("False for a preview.")] bool IsGivenUp,
+    string Keyspace,
+    long Range,
+    [property: Description("None if the nodes can mend all damage that they know of.")]
+        IReadOnlyList<LostIntervalView> Intervals,
+    IReadOnlyList<string> Warnings
+);
+
+/// <summary>The keys of a damaged part of a run.</summary>
+internal sealed record LostIntervalView(
+    [property: Description("The interval in words.")] string Keys,
+    [property: Description("Its first routing key, as base64url.")] string First64,
+    [property: Description("Its last routing key, as base64url.")] string Last64,
+    [property: Description("When its oldest version was written. RFC 3339.")] string OldestAt,
+    [property: Description("When its newest version was written. Later writes stay. RFC 3339.")] string NewestAt,
+    [property: Description("Of its keys and values.")] long Bytes,
+    [property: Description("Keys with a value elsewhere that the damaged part may have replaced. They go too.")]
+        long OlderKeys
 );
 
 /// <summary>Reads the body as strictly as <see cref="Requests.JsonBody"/> says.</summary>
@@ -48,4 +78,5 @@ internal sealed record StrandedRangeView(
     AllowDuplicateProperties = false
 )]
 [JsonSerializable(typeof(RecoveryBody))]
+[JsonSerializable(typeof(GiveUpBody))]
 internal sealed partial class RecoveryJson : JsonSerializerContext;

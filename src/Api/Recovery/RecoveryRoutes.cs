@@ -40,4 +40,23 @@ internal static class RecoveryRoutes
             )
             .WithErrors(ErrorCode.RegionUnreachable, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown)
             .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
+
+    public static void MapGiveUp(this IEndpointRouteBuilder routes, GiveUpApi api) =>
+        routes
+            .MapPost("/v1/ranges/{id}/give-up", api.GiveUpAsync)
+            .WithName("giveUpKeys")
+            .WithTags("Administration")
+            .WithSummary("Give up keys that no replica can read")
+            .Needs(Permission.Admin)
+            .WithDescription(
+                "A strong range loses the keys of its damaged blocks, and the older versions that these may hide. "
+                    + "It keeps all others."
+            )
+            .WithPath("id", "The range's number.")
+            .WithHeader(KeyRequest.TimeoutHeader, "Time limit of the request: 60s by default and at most.")
+            .WithJsonBody(typeof(GiveUpBody), required: false)
+            .WithAnswer(StatusCodes.Status200OK, "The preview, or what was given up.", typeof(GiveUpView))
+            .WithErrors(ErrorCode.RangeNotFound, ErrorCode.PlanOutdated)
+            .WithErrors(ErrorCode.RegionUnreachable, ErrorCode.Unavailable, ErrorCode.OutcomeUnknown)
+            .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
 }

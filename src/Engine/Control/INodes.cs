@@ -77,4 +77,10 @@ internal interface INodes
     Task<KnownLoss> SurveyLossAsync(string node, LossSurvey survey);
 
     Task<ReplicaRemains?> SurveyRemainsAsync(string node, RemainsSurvey survey);
+
+    Task<GapPage> ReadGapAsync(string node, GapRequest request);
+
+    Task<ReplicaDamage?> SurveyDamageAsync(string node, RangeId range, Guid replica, Lsn applied);
+
+    Task<Failure?> GiveUpAsync(string node, RangeId range, KeyGap[] gaps);
 }

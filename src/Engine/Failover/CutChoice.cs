@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Failover;
 /// <summary>
 /// Chooses one timestamp for all ranges of a forced failover, and the reader from which each successor begins. A reader
 /// is of no use if it ends before another range's oldest snapshot. The ranges do not depend on the timestamp that the
-/// operator confirms: each of them must serve it.
+/// operator confirms: each of them must serve it. A damaged reader counts only if its range has no sound one.
 /// </summary>
 public sealed class CutChoice
 {
@@ -16,14 +16,16 @@ public sealed class CutChoice
     public CutChoice(IReadOnlyCollection<ReaderSnapshots> readers)
     {
         ArgumentNullException.ThrowIfNull(readers);
-        var oldest = readers
+        var sound = readers.Where(reader => !reader.IsDamaged).Select(reader => reader.Range).ToHashSet();
+        var usable = readers.Where(reader => !(reader.IsDamaged && sound.Contains(reader.Range))).ToList();
+        var oldest = usable
             .GroupBy(reader => reader.Range)
             .Select(range => range.MaxBy(reader => reader.Newest)!.Oldest)
             .DefaultIfEmpty()
             .Max();
         _ranges =
         [
-            .. readers
+            .. usable
                 .Where(reader => reader.Newest >= oldest)
                 .GroupBy(reader => reader.Range)
                 .OrderBy(range => range.Key.Value)

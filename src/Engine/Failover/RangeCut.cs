@@ -45,7 +45,6 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
             if (
                 newest.IsZero
                 || reader.IsUnfilled
-                || replica.HasDamagedRun
                 || newest < replica.Store.GcThreshold
                 || (isImported && replica.Store.GcThreshold.IsZero)
             )
@@ -58,7 +57,10 @@ public sealed record RangeCut(RangeDescriptor Range, Lsn Applied, Timestamp UpTo
                 replica.Store.GcThreshold,
                 newest,
                 known
-            );
+            )
+            {
+                IsDamaged = replica.HasDamagedRun,
+            };
         }
     }
 

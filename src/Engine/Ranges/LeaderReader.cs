@@ -362,7 +362,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     {
         at = asOf;
         ready = Task.CompletedTask;
-        if (leadership.Refusal is { } refusal)
+        if (leadership.CheckKeys() is { } refusal)
             return refusal;
         if (asOf.IsZero)
         {

@@ -129,7 +129,23 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// <summary>
     /// Returns why a request with this generation is refused; null if it is served. Requires the gate.
     /// </summary>
-    public Failure? CheckServing(long generation) => Refusal ?? (generation == Descriptor.Generation ? null : Moved());
+    public Failure? CheckServing(long generation) =>
+        CheckKeys() ?? (generation == Descriptor.Generation ? null : Moved());
+
+    /// <summary>
+    /// Returns why no request for keys is served; null if they are. An earlier leader may have erased keys that were
+    /// given up, and they must not come back. Requires the gate.
+    /// </summary>
+    public Failure? CheckKeys() =>
+        Refusal
+        ?? (
+            Replica.IsErasing && Replica.MendingBasis.GivenUp[0].At < Began
+                ? RangeFailures.TryAgain(
+                    ErrorCode.Unavailable,
+                    $"range {Range} is erasing keys that were given up; if that lasts, see the log of {options.Node}"
+                )
+                : null
+        );
 
     /// <summary>
     /// Returns the refusal of a record if this node's memory has reached a level, or the voters below it are no quorum;

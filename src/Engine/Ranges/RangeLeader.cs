@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
@@ -207,6 +208,9 @@ public sealed partial class RangeLeader
     public ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) =>
         Changes.ReadAsync(request, cancellationToken);
 
+    /// <summary>Has all replicas erase the versions of gaps, and those that the gaps may hide.</summary>
+    internal Task<Failure?> GiveUpAsync(KeyGap[] gaps) => GivingUp.RunAsync(_leadership, _proposals, gaps);
+
     /// <summary>Advances time. The host calls this several times per heartbeat interval.</summary>
     public void Tick()
     {
@@ -319,7 +323,9 @@ public sealed partial class RangeLeader
             // If other replicas exist, they have the data that is damaged here. Only the damage of a single copy is
             // reported as corruption.
             _ => Failure.NotApplied(
-                Configuration.Voters.Length > 1 ? ErrorCode.Unavailable : ErrorCode.Corruption,
+                Configuration.Voters.Length > 1 || Descriptors.IsNamedIn(broken)
+                    ? ErrorCode.Unavailable
+                    : ErrorCode.Corruption,
                 broken
             ),
         };

@@ -47,6 +47,9 @@ public static class RangeRecordType
     /// </summary>
     public const byte WriteWithId = 10;
 
+    /// <summary>Versions that no replica can read are given up. Payload: <see cref="GiveUpCodec"/>.</summary>
+    public const byte GiveUp = 11;
+
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>
     internal const int LeaderStartHeaderBytes = 8;
 }

@@ -27,7 +27,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     /// </summary>
     public Timestamp Threshold { get; private set; } = manifest.GcThreshold;
 
-    /// <summary>Another object whenever the layers get versions.</summary>
+    /// <summary>Another object whenever the layers get or lose visible versions.</summary>
     public object Generation { get; private set; } = new();
 
     /// <summary>Whether the checkpoints keep files on disk that a new checkpoint and its copy would free.</summary>
@@ -67,6 +67,9 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         _replacements += old.Runs is [] ? 0 : 1;
         return true;
     }
+
+    /// <summary>Versions were erased, so what requests have fetched does not hold any more.</summary>
+    public void NoteErased() => Generation = new();
 
     /// <summary>Null if no table is frozen.</summary>
     public RunMerge? BeginFlush(Timestamp oldestInTable) =>

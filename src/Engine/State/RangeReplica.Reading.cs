@@ -70,7 +70,7 @@ public sealed partial class RangeReplica
         });
 
     /// <summary>Reads the table under the gate if it has all versions, and otherwise a view outside the gate.</summary>
-    private T Read<T>(Func<MvccStore, T> inMemory, Func<StoreView, T> withRuns)
+    internal T Read<T>(Func<MvccStore, T> inMemory, Func<StoreView, T> withRuns)
     {
         StoreView view;
         lock (Gate)
@@ -93,6 +93,7 @@ public sealed partial class RangeReplica
                     ? ErrorCode.Corruption
                     : ErrorCode.Unavailable,
                 $"range {Range} cannot read its runs: {exception.Message}"
+                    + (exception is WalCorruptionException ? $". If that lasts, see: graindb give-up {Range}" : "")
             );
     }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
@@ -44,8 +45,24 @@ public sealed partial class RangeReplica : IRunOwner
     /// <summary>A follower can be repaired only from a checkpoint at or after this record.</summary>
     internal Lsn WantedCheckpoint { get; set; }
 
+    /// <summary>Whether it still has versions that were given up.</summary>
+    internal bool IsErasing => _state.GivenUp.Count > 0;
+
+    internal MendingBasis MendingBasis
+    {
+        get
+        {
+            lock (Gate)
+                return new(
+                    AppliedLsn,
+                    _state.Splits.TryPeek(out var split) ? split.GcThreshold : _state.Store.GcThreshold,
+                    [.. _state.GivenUp]
+                );
+        }
+    }
+
     private bool WaitsForRepair =>
-        _failure is not null || (IsBeingRepaired && Log.BytesSinceCheckpoint < MaxLogBytesOfRepair);
+        _failure is not null || IsErasing || (IsBeingRepaired && Log.BytesSinceCheckpoint < MaxLogBytesOfRepair);
 
     void IRunOwner.Freeze() => Freeze();
 
@@ -102,6 +119,44 @@ public sealed partial class RangeReplica : IRunOwner
         finally
         {
             Volatile.Write(ref _checkpointing, 0);
+        }
+    }
+
+    /// <summary>Gives gaps up without a record. Only for a replica from which no other one gets records.</summary>
+    internal void GiveUp(KeyGap[] gaps)
+    {
+        lock (Gate)
+            _state.GivenUp.Enqueue(new(AppliedTimestamp, gaps));
+    }
+
+    /// <summary>Puts mended runs in the place of others. Blocks.</summary>
+    /// <param name="stack">The layers from which they were made.</param>
+    /// <param name="old">The runs that go.</param>
+    /// <param name="mended">Those that come.</param>
+    /// <param name="basis">Their threshold, and what no layer has any more with them.</param>
+    /// <returns>False if something else has changed the runs or the threshold first.</returns>
+    internal bool TryMend(LayerStack stack, SortedRun[] old, SortedRun[] mended, MendingBasis basis)
+    {
+        _pace?.Hurry();
+        lock (_flushing) // a checkpoint that is under way may have an older threshold
+        {
+            lock (Gate)
+            {
+                if (
+                    _state.Store.Stack != stack
+                    || MendingBasis.Threshold != basis.Threshold
+                    || !_state.GivenUp.Take(basis.GivenUp.Length).SequenceEqual(basis.GivenUp)
+                    || !stack.TryReplace(new(RunFiles!, [], old), mended)
+                )
+                    return false;
+                foreach (var _ in basis.GivenUp)
+                {
+                    _state.GivenUp.Dequeue();
+                    stack.NoteErased();
+                }
+
+                return true;
+            }
         }
     }
 

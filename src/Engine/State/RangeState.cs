@@ -27,6 +27,9 @@ internal sealed class RangeState(RangeCapacity capacity)
     /// <summary>Splits whose new range may still need this state, in the order of the log.</summary>
     public Queue<RangeSplit> Splits { get; } = new();
 
+    /// <summary>What was given up and is not erased yet, in the order of the log.</summary>
+    public Queue<GivenUpKeys> GivenUp { get; } = new();
+
     /// <summary>Whether a change may have ended half way. Then no checkpoint may be made of this state.</summary>
     public bool IsTorn
     {
@@ -78,6 +81,9 @@ internal sealed class RangeState(RangeCapacity capacity)
                 return true;
             case RangeRecordType.Import:
                 Import(new PayloadReader(record.Payload, "import record"));
+                return true;
+            case RangeRecordType.GiveUp:
+                GivenUp.Enqueue(new(record.Timestamp, GiveUpCodec.Decode(record.Payload)));
                 return true;
             default:
                 throw new InvalidDataException(

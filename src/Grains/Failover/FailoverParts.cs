@@ -1,3 +1,4 @@
+using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Grains.Meta;
@@ -21,6 +22,7 @@ internal static class FailoverParts
         services.AddSingleton<IFailover, RegionFailover>();
         services.AddSingleton<RemainsSurveys>();
         services.AddSingleton<IRecovery, RangeRecovery>();
+        services.AddSingleton<IRangeDamage, RangeDamage>();
         services.AddPart<FailoverDriver>();
     }
 }

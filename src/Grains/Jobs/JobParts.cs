@@ -1,4 +1,5 @@
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Jobs.Splits;
@@ -25,6 +26,7 @@ internal static class JobParts
         services.AddJob<ReplacedReplicas>();
         services.AddJob<BackupCleanUp>();
         services.AddJob<LeaseSweeps>();
+        services.AddJob<DamagedReplicas>();
 
         // Those of leaders.
         services.AddSingleton<RangeSplits>();

@@ -10,4 +10,7 @@ internal static partial class BackgroundLoopLog
 
     [LoggerMessage(1091, LogLevel.Error, "{Loop} ran out of memory and begins again; give the node more memory")]
     public static partial void OutOfMemory(ILogger logger, string loop);
+
+    [LoggerMessage(1092, LogLevel.Error, "{Loop} got no thread or memory and begins again, probably because {Reason}")]
+    public static partial void OutOfDescriptors(ILogger logger, string loop, string reason);
 }

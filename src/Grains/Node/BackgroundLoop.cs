@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Node;
@@ -95,10 +96,13 @@ internal abstract class BackgroundLoop(TimeProvider time, ILogger logger)
             _loggedAt[exception.GetType()] = Time.GetTimestamp();
         }
 
-        if (OutOfMemory.IsCause(exception))
+        // The runtime reports a thread that it cannot start as a lack of memory, whatever the cause.
+        if (!OutOfMemory.IsCause(exception))
+            LogFailure(exception);
+        else if (Descriptors.HasFree(Descriptors.AmpleFree))
             BackgroundLoopLog.OutOfMemory(Logger, Name);
         else
-            LogFailure(exception);
+            BackgroundLoopLog.OutOfDescriptors(Logger, Name, Descriptors.Advice);
     }
 
     /// <summary>A round calls this for a failure that it logs itself.</summary>

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Ranges;
@@ -46,6 +47,7 @@ internal sealed class NodeGrain(
     ConflictSearch conflicts,
     FailoverSurveys surveys,
     RemainsSurveys remains,
+    DamagedReplicas damaged,
     ClockWatch clocks,
     OpenTransactions transactions,
     RunningCommits commits,
@@ -183,6 +185,13 @@ internal sealed class NodeGrain(
 
     public Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey) =>
         Task.Run(() => remains.AnswerAsync(survey));
+
+    public Task<GapPage> ReadGapAsync(GapRequest request) => Task.Run(() => damaged.ReadGapAsync(request));
+
+    public Task<ReplicaDamage?> SurveyDamageAsync(RangeId range, Guid replica, Lsn applied) =>
+        Task.Run(() => damaged.SurveyAsync(range, replica, applied));
+
+    public Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps) => Task.Run(() => damaged.GiveUpAsync(range, gaps));
 
     public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
 

@@ -134,7 +134,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
         slot.Checkpoints = new CheckpointTurn((pace, token) => WriteCheckpoint(slot, pace, token), time);
         await Task.Run(() =>
-            slot.Life.Open(byLeader, () => OpenFiles(slot), () => storage.TryDiscardDamaged(slot.Range))
+            slot.Life.Open(byLeader, () => OpenIfDescriptorsAreFree(slot), () => storage.TryDiscardDamaged(slot.Range))
         );
     }
 
@@ -151,6 +151,14 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
             await Task.Run(() => WriteCheckpoint(slot, pace: null, cancellationToken), CancellationToken.None);
         await slot.CloseAsync();
         slot.Life.Closed();
+    }
+
+    /// <summary>An open replica keeps a descriptor, and the last ones are for those that are open.</summary>
+    private void OpenIfDescriptorsAreFree(TSlot slot)
+    {
+        if (slot.Range != RangeId.Meta)
+            Descriptors.RequireFree(storage.DirectoryOf(slot.Range));
+        OpenFiles(slot);
     }
 
     private Task StartAsync(CancellationToken cancellationToken)

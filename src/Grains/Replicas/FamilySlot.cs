@@ -1,5 +1,6 @@
 using GrainDb.Engine;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -36,6 +37,8 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     public Failure? Broken =>
         life.BrokenReason is not { } reason ? null
         : reason == OutOfMemory.Reason ? OutOfMemory.Refusal(range, node)
+        : Descriptors.IsNamedIn(reason)
+            ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} opens range {range} again: {reason}")
         : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");
 
     /// <summary>Tells the life that the replica in memory has failed. May be called outside the turn.</summary>

@@ -81,5 +81,12 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public Task<ReplicaRemains?> SurveyRemainsAsync(string node, RemainsSurvey survey) =>
         On(node).SurveyRemainsAsync(survey);
 
+    public Task<GapPage> ReadGapAsync(string node, GapRequest request) => On(node).ReadGapAsync(request);
+
+    public Task<ReplicaDamage?> SurveyDamageAsync(string node, RangeId range, Guid replica, Lsn applied) =>
+        On(node).SurveyDamageAsync(range, replica, applied);
+
+    public Task<Failure?> GiveUpAsync(string node, RangeId range, KeyGap[] gaps) => On(node).GiveUpAsync(range, gaps);
+
     private INodeGrain On(string node) => grains.GetGrain<INodeGrain>(node);
 }

@@ -160,6 +160,24 @@ public interface INodeGrain : IGrainWithStringKey
     Task<ReplicaRemains?> SurveyRemainsAsync(RemainsSurvey survey) => throw new NotSupportedException();
 
     /// <summary>
+    /// Returns versions that another replica cannot read. Nodes before 0.4.0 lack it, and the next two.
+    /// </summary>
+    [Alias("read-gap"), ResponseTimeout("00:00:20")]
+    Task<GapPage> ReadGapAsync(GapRequest request) => throw new NotSupportedException();
+
+    /// <summary>
+    /// Tells the damage of a replica that nothing can mend; null if it is not usable, or has not applied the record.
+    /// </summary>
+    [Alias("survey-damage"), ResponseTimeout("00:01:00")]
+    Task<ReplicaDamage?> SurveyDamageAsync(RangeId range, Guid replica, Lsn applied) =>
+        throw new NotSupportedException();
+
+    /// <summary>Has a range's leader log that gaps are given up.</summary>
+    /// <returns>Why they may not be; null if they are.</returns>
+    [Alias("give-up"), ResponseTimeout("00:00:20")]
+    Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps) => throw new NotSupportedException();
+
+    /// <summary>
     /// Refreshes the node's view of the catalog. After it returns, the node acts on every change that was made
     /// before the call.
     /// </summary>

@@ -60,4 +60,9 @@ public sealed record RangeRemains(
     [property: Id(2)] TransactionPart[] Committed,
     [property: Id(3)] TransactionId[] Prepared,
     [property: Id(4)] TransactionId[] Resolved
-);
+)
+{
+    /// <summary>Whether a damaged run has ended the count. The keys are then an upper bound.</summary>
+    [Id(5)]
+    public bool IsDamaged { get; init; }
+}

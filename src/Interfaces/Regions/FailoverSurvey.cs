@@ -33,7 +33,12 @@ public sealed record ReaderSnapshots(
     [property: Id(3)] Timestamp Oldest,
     [property: Id(4)] Timestamp Newest,
     [property: Id(5)] Timestamp Known
-);
+)
+{
+    /// <summary>Whether it has a damaged run. Its successor then waits until that is mended or given up.</summary>
+    [Id(6)]
+    public bool IsDamaged { get; init; }
+}
 
 /// <summary>Asks a node what it knows of the writes that a forced failover would lose.</summary>
 /// <param name="Replaced">All ranges that would get successors.</param>

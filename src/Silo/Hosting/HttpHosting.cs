@@ -2,6 +2,7 @@ using GrainDb.Api;
 using GrainDb.Api.Access;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Engine.Wal;
 using GrainDb.Silo.Access;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Health;
@@ -17,6 +18,12 @@ namespace GrainDb.Silo.Hosting;
 public static class HttpHosting
 {
     public const int MaxConnections = 4096;
+
+    /// <summary>
+    /// Connections leave so many file descriptors to the runtime and the node, unless few would remain.
+    /// </summary>
+    private const int OtherDescriptors = 384,
+        LeastConnections = 64;
 
     /// <summary>The longest request line and its headers fit.</summary>
     private const long MinReadBufferBytes = 128 << 10;
@@ -130,7 +137,11 @@ public static class HttpHosting
         HttpsCertificate? certificate
     )
     {
-        kestrel.Limits.MaxConcurrentConnections = MaxConnections;
+        kestrel.Limits.MaxConcurrentConnections = Math.Clamp(
+            Descriptors.Limit - OtherDescriptors,
+            LeastConnections,
+            MaxConnections
+        );
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.KeepAliveTimeout = KeepAlive;
         kestrel.Limits.RequestHeadersTimeout = HeaderTimeout;

@@ -122,6 +122,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IBackups>(new FakeBackups());
         builder.Services.AddSingleton<IFailover>(new FakeFailover());
         builder.Services.AddSingleton<IRecovery>(new FakeRecovery());
+        builder.Services.AddSingleton<IRangeDamage>(new FakeDamage());
         builder.Services.AddGrainDbApi(options ?? new ApiOptions());
         add?.Invoke(builder);
         var app = builder.Build();

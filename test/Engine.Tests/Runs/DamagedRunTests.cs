@@ -81,7 +81,7 @@ public sealed class DamagedRunTests
         var (layers, skipped, found) = (replica.Owner.Stack!.Layers, 0, 0);
         var cursor = new RunCursor(layers.Directory, layers.Runs[0], ReadMode.PastCache)
         {
-            SkippedDamage = () => skipped++,
+            SkippedDamage = _ => skipped++,
         };
 
         for (cursor.Seek([], default); cursor.IsValid; cursor.Next())

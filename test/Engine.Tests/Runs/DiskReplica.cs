@@ -173,11 +173,12 @@ internal sealed class DiskReplica
                 .Select(StoreQuestions.Show),
         ];
 
-    private T Await<T>(Func<Task<T>> begin)
+    /// <summary>Does the reads that some work asks of this replica and of others.</summary>
+    public T Await<T>(Func<Task<T>> begin, params DiskReplica[] others)
     {
         var task = begin();
-        while (_fetches.TryDequeue(out var fetch))
-            fetch();
+        while (others.Prepend(this).FirstOrDefault(each => each._fetches.Count > 0) is { } asked)
+            asked._fetches.Dequeue()();
         return task.GetAwaiter().GetResult();
     }
 }

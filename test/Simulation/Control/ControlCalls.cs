@@ -85,6 +85,15 @@ internal sealed class ControlCalls(ControlCluster cluster, ControlNode own) : IN
     public Task<ReplicaRemains?> SurveyRemainsAsync(string node, RemainsSurvey survey) =>
         CallAsync(node, "survey remains", there => there.Remains.AnswerAsync(survey));
 
+    public Task<GapPage> ReadGapAsync(string node, GapRequest request) =>
+        CallAsync(node, "read gap", there => there.Damaged.ReadGapAsync(request));
+
+    public Task<ReplicaDamage?> SurveyDamageAsync(string node, RangeId range, Guid replica, Lsn applied) =>
+        CallAsync(node, "survey damage", there => there.Damaged.SurveyAsync(range, replica, applied));
+
+    public Task<Failure?> GiveUpAsync(string node, RangeId range, KeyGap[] gaps) =>
+        CallAsync(node, "give up", there => there.Damaged.GiveUpAsync(range, gaps));
+
     /// <summary>Throws what the other node has thrown, or a <see cref="TimeoutException"/>.</summary>
     public async Task<T> CallAsync<T>(string node, string what, Func<ControlNode, Task<T>> handle)
     {

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Jobs.Recovery;
@@ -67,6 +68,7 @@ internal sealed class ControlNode
         );
         _filling = new(Calls, Replicas, Replicas, Catalog, _elections, Time, Log<SplitFilling>());
         (Surveys, Remains) = (new(Calls, Replicas, Replicas, Catalog), new(Calls, Replicas, Catalog));
+        Damaged = new(Calls, Replicas, Replicas, Catalog, _elections, Time, Log<DamagedReplicas>());
         Failover = new(Catalog, requests, Calls, Timestamps, Time, Log<ForcedFailover>());
         Recovery = new(Calls, Catalog, requests, Timestamps, Time, Log<RangeRecovery>());
         Supervise(supervisors, room);
@@ -92,6 +94,8 @@ internal sealed class ControlNode
     public RangeSplits Splits { get; }
     public FailoverSurveys Surveys { get; }
     public RemainsSurveys Remains { get; }
+
+    public DamagedReplicas Damaged { get; }
     public ForcedFailover Failover { get; }
     public RangeRecovery Recovery { get; }
 

@@ -146,7 +146,7 @@ internal sealed partial class EventualStore
         {
             var cursor = new RunCursor(view!.Layers.Directory, run, ReadMode.ThroughCache)
             {
-                SkippedDamage = () => areAll = false,
+                SkippedDamage = _ => areAll = false,
             };
             for (cursor.Seek(StateRows.KeyOf(leaf, []), Timestamp.Max); cursor.IsBefore(end); cursor.Next())
                 keys.Add(StateRows.UserKeyOf(cursor.Key.Span));

@@ -172,6 +172,8 @@ internal sealed class RangeRecovery(
                 yield return $"Node {node} has an unusable copy of range {range.Id}. Save its data directory first.";
         }
 
+        foreach (var damaged in stranded.Where(each => each.Content is { IsDamaged: true }))
+            yield return SuccessionCalls.WarnOfDamage(damaged.Source!.Holder, damaged.Source.Replica.Node);
         if (stranded.Exists(each => SystemKeyspaces.HasLeases(each.Range.Keyspace)))
             yield return "A lock whose grant is lost can get a second holder.";
         if (stranded.Exists(plan.MayStillServe))

@@ -75,16 +75,26 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             held = replica.FindHeldUntil(part.Start) is null ? null : whole.FindHeldUntil(part.Start);
         if (held is not { } until)
             return new(0, Timestamp.Zero, [], [], []);
-        var committed = window is null
-            ? []
-            : LaterWrites.FindKeptParts(whole, part, window, other => (meta.Find(other) ?? part).Keyspace);
         var decided = whole.Transactions.Decisions.Capture().Where(decision => decision.Commit > window?.After);
-        return new(
-            VersionPages.ReadNewest(whole, part).LongCount(),
+        var remains = new RangeRemains(
+            whole.Store.Keys,
             until == Timestamp.Max ? whole.Log.LastTimestamp : until,
-            [.. committed.Distinct().Take(FailoverSurveys.MaxParts)],
+            Committed: [],
             [.. whole.Transactions.Prepared.ByAge.Select(each => each.Id)],
             [.. decided.Select(each => each.Id)]
         );
+        try
+        {
+            var committed = window is null
+                ? []
+                : LaterWrites.FindKeptParts(whole, part, window, other => (meta.Find(other) ?? part).Keyspace);
+            remains = remains with { Committed = [.. committed.Distinct().Take(FailoverSurveys.MaxParts)] };
+            return remains with { Keys = VersionPages.ReadNewest(whole, part).LongCount() };
+        }
+        catch (WalCorruptionException damage)
+            when (damage.Gap is not null && meta.Current?.AllNodesKnow(NodeRow.FormatOf040) == true)
+        {
+            return remains with { IsDamaged = true }; // the operator can give the block up, and keep the rest
+        }
     }
 }

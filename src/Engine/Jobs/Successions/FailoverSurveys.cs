@@ -41,6 +41,7 @@ internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeader
             if (
                 await LoadAsync(range) is not { } reader
                 || RangeCut.Survey(reader, nodes.Self, isImported) is not { } own
+                || (own.IsDamaged && meta.Current?.AllNodesKnow(NodeRow.FormatOf040) != true)
             )
                 continue;
             found.Add(own);
@@ -79,22 +80,35 @@ internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeader
                     )
                 );
             bytes += reader.Replica.MeasureCopy(range.Start, range.End);
-            foreach (
-                var (write, prepared) in LaterWrites.Find(
-                    reader.Replica,
-                    range,
-                    map.Keyspace.Partitioning,
-                    survey.After
-                )
-            )
+            var isKnownDamaged = reader.Replica.HasDamagedRun;
+            try
             {
-                counts[index]++;
-                if (first.Count < MaxNamed)
-                    first.Add(new LostKey(range.Keyspace, write.Key.ToArray(), write.Version));
-                if (!write.Transaction.IsNone && parts.Count < MaxParts)
-                    parts.Add(
-                        new TransactionPart(write.Transaction, range.Keyspace, IsLost: true, IsAnchor: prepared.IsZero)
-                    );
+                foreach (
+                    var (write, prepared) in LaterWrites.Find(
+                        reader.Replica,
+                        range,
+                        map.Keyspace.Partitioning,
+                        survey.After
+                    )
+                )
+                {
+                    counts[index]++;
+                    if (first.Count < MaxNamed)
+                        first.Add(new LostKey(range.Keyspace, write.Key.ToArray(), write.Version));
+                    if (!write.Transaction.IsNone && parts.Count < MaxParts)
+                        parts.Add(
+                            new TransactionPart(
+                                write.Transaction,
+                                range.Keyspace,
+                                IsLost: true,
+                                IsAnchor: prepared.IsZero
+                            )
+                        );
+                }
+            }
+            catch (WalCorruptionException damage) when (isKnownDamaged && damage.Gap is not null)
+            {
+                // The preview warns of this reader. Of damage that is new, only the next preview can.
             }
         }
 

@@ -95,6 +95,9 @@ internal sealed class ForcedFailover(
                 .. WarnOfOldHome(plan, request),
                 "A write with regions=2 is on a reader's disk, but is lost too if it lies after the timestamp.",
                 .. plan.FindWarnings(sources),
+                .. sources
+                    .Where(source => source.IsDamaged)
+                    .Select(source => SuccessionCalls.WarnOfDamage(source.Range, source.Reader.Node)),
                 .. surveys
                     .Zip(losses)
                     .Where(answered => answered.Second.NoRoom is not null)

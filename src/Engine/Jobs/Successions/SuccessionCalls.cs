@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Jobs.Successions;
 
@@ -27,6 +28,10 @@ internal static class SuccessionCalls
             );
         }
     }
+
+    public static string WarnOfDamage(RangeId range, string node) =>
+        $"The source of range {range} on node {node} has a damaged run, so its figures are incomplete. "
+        + $"If its successor does not serve afterwards, see: graindb give-up {range}";
 
     /// <summary>Has the nodes read the catalog. One that misses this does so within a second.</summary>
     public static async Task AnnounceAsync(INodes nodes, TimeProvider time)

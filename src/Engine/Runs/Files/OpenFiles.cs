@@ -14,6 +14,9 @@ internal sealed class OpenFiles
     private readonly Dictionary<(long Directory, long File), LinkedListNode<SharedFile>> _open = [];
     private readonly LinkedList<SharedFile> _byUse = [];
 
+    /// <summary>Whether the process can spare another descriptor. If not, a new file takes the oldest one's.</summary>
+    public Func<bool> MayGrow { get; set; } = static () => true;
+
     /// <summary>The file stays open until the result is disposed.</summary>
     public SharedFile Use(long directory, long file, Func<IWalFile> open)
     {
@@ -28,12 +31,13 @@ internal sealed class OpenFiles
         }
 
         var opened = new SharedFile((directory, file), open());
+        var mayGrow = _byUse.Count < MaxOpen && MayGrow();
         SharedFile? oldest = null;
         lock (_lock)
         {
             if (!_open.ContainsKey(opened.Name))
                 _open[opened.Name] = _byUse.AddLast(opened.Share());
-            if (_open.Count > MaxOpen)
+            if (!mayGrow || _open.Count > MaxOpen)
                 Remove(oldest = _byUse.First!.Value);
         }
 
@@ -42,12 +46,16 @@ internal sealed class OpenFiles
     }
 
     /// <summary>Closes one file of a directory, or all, once their readers are done.</summary>
-    public void Close(long directory, long? file)
+    public void Close(long directory, long? file) => Close(open => open.Name == (directory, file ?? open.Name.File));
+
+    public void CloseAll() => Close(static _ => true);
+
+    private void Close(Func<SharedFile, bool> isChosen)
     {
         List<SharedFile> closed;
         lock (_lock)
         {
-            closed = [.. _byUse.Where(open => open.Name == (directory, file ?? open.Name.File))];
+            closed = [.. _byUse.Where(isChosen)];
             closed.ForEach(Remove);
         }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Recovery;
 
 namespace GrainDb.Engine.Runs;
 
@@ -40,8 +41,10 @@ internal sealed class RunDirectory : IDisposable
                 _damaged = _damaged.Add(id);
         }
 
-        ReadCheckpoints();
+        var named = ReadCheckpoints();
         _damaged = _damaged.Union((_named ?? []).Except(_present));
+        foreach (var file in named.Where(file => !_damaged.Contains(file.Id)))
+            CheckLength(file);
         _present.UnionWith(_damaged);
         _lastId = _present.DefaultIfEmpty().Max();
     }
@@ -209,17 +212,44 @@ internal sealed class RunDirectory : IDisposable
         ObjectDisposedException.ThrowIf(_isClosed, this);
         try
         {
-            using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
-            if (_isClosed)
-                Storage.OpenFiles.Close(Serial, file.Id);
-            return handle.ReadFrom(open.File);
+            return ReadFromDisk(file, handle);
         }
         catch (Exception exception) when (RunVerifier.AsDamage(exception, PathOf(file.Id)) is { } damage)
         {
             ObjectDisposedException.ThrowIf(_isClosed, this);
-            MarkDamaged(file.Id, damage);
-            throw new WalCorruptionException(damage.File, damage.Offset, damage.Reason);
+            var gap = GapLocator.Find(file, handle, other => TryReadFromDisk(file, other));
+            var reason = $"{damage.Reason}, at {gap.Describe()}";
+            MarkDamaged(file.Id, new(damage.File, damage.Offset, reason));
+            throw new WalCorruptionException(damage.File, damage.Offset, reason) { Gap = gap };
         }
+    }
+
+    private byte[] ReadFromDisk(RunFile file, BlockHandle handle)
+    {
+        using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
+        if (_isClosed)
+            Storage.OpenFiles.Close(Serial, file.Id);
+        return handle.ReadFrom(open.File);
+    }
+
+    private byte[]? TryReadFromDisk(RunFile file, BlockHandle handle)
+    {
+        try
+        {
+            return ReadFromDisk(file, handle);
+        }
+        catch (Exception exception) when (RunVerifier.AsDamage(exception, PathOf(file.Id)) is not null)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A file that was cut short must not count as sound until somebody reads it.</summary>
+    private void CheckLength(RunFile file)
+    {
+        using var open = _files.OpenRead(PathOf(file.Id));
+        if (open.Length is var length && length != file.Bytes)
+            MarkDamaged(file.Id, new(open.Path, 0, $"the file has {length} bytes, but its manifest says {file.Bytes}"));
     }
 
     private long NextId(RunHold hold)
@@ -245,14 +275,13 @@ internal sealed class RunDirectory : IDisposable
         }
     }
 
-    private void ReadCheckpoints()
+    private List<RunFile> ReadCheckpoints()
     {
-        HashSet<long> named =
-        [
-            .. RunManifest.ReadAll(_files, Path).SelectMany(manifest => manifest.Files, (_, file) => file.Id),
-        ];
+        var files = RunVerifier.FilesOf(_files, Path);
+        HashSet<long> named = [.. files.Select(file => file.Id)];
         lock (_lock)
             _named = named;
+        return files;
     }
 
     private List<long> FindUnneeded()

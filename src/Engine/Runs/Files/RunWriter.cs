@@ -28,6 +28,7 @@ internal sealed class RunWriter(RunDirectory directory) : IDisposable
     public bool Precedes(ReadOnlySpan<byte> key, Timestamp at) => _writer?.Precedes(key, at) ?? true;
 
     /// <exception cref="DiskFullException">The disk is full. The replica goes on.</exception>
+    /// <exception cref="WalIOException">The process lacks a descriptor. The replica goes on.</exception>
     /// <exception cref="WalBrokenException">Another write error.</exception>
     public void Add(
         ReadOnlySpan<byte> key,
@@ -50,7 +51,7 @@ internal sealed class RunWriter(RunDirectory directory) : IDisposable
 
             _writer.Add(key, at, isTombstone, expiresAt, value);
         }
-        catch (WalIOException exception)
+        catch (WalIOException exception) when (!Descriptors.IsLack(exception))
         {
             throw directory.Break(exception);
         }
@@ -74,7 +75,7 @@ internal sealed class RunWriter(RunDirectory directory) : IDisposable
             EndFile();
             directory.Sync();
         }
-        catch (WalIOException exception)
+        catch (WalIOException exception) when (!Descriptors.IsLack(exception))
         {
             throw directory.Break(exception);
         }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Recovery;
 
 namespace GrainDb.Engine.Runs;
 
@@ -28,10 +29,14 @@ internal sealed class Layers(RunDirectory directory, MvccStore[] frozen, SortedR
             table.PayloadBytes
         );
 
-    public IEnumerable<VersionCursor> Cursors(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
+    public IEnumerable<VersionCursor> Cursors(
+        ReadMode mode,
+        Func<VersionSummary, bool>? isWanted = null,
+        Action<KeyGap>? skipped = null
+    ) =>
         Frozen
             .Select(VersionCursor (table) => new TableCursor(table, gate: null))
-            .Concat(Runs.Select(run => new RunCursor(directory, run, mode, isWanted)));
+            .Concat(Runs.Select(run => new RunCursor(directory, run, mode, isWanted) { SkippedDamage = skipped }));
 
     /// <summary>Looks for the newest version of a key up to a timestamp. It may be a tombstone.</summary>
     /// <param name="key">The key.</param>

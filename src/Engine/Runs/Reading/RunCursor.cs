@@ -1,6 +1,7 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Recovery;
 
 namespace GrainDb.Engine.Runs;
 
@@ -25,9 +26,9 @@ internal sealed class RunCursor(
     public int Section => _levels[0].Index;
 
     /// <summary>
-    /// If set, the cursor tells of a damaged block and goes on behind it. Only a salvage may do that.
+    /// If set, the cursor tells of a damaged block and goes on behind it. It may then show what the block hides.
     /// </summary>
-    public Action? SkippedDamage { get; init; }
+    public Action<KeyGap>? SkippedDamage { get; init; }
 
     private RunFile File => run.Files[_file];
 
@@ -118,9 +119,9 @@ internal sealed class RunCursor(
         {
             return TryFrom(level, Load(level, handle).LowerBound(key, at), key, at);
         }
-        catch (WalCorruptionException) when (SkippedDamage is not null)
+        catch (WalCorruptionException damage) when (SkippedDamage is not null && damage.Gap is { } gap)
         {
-            SkippedDamage();
+            SkippedDamage(gap);
             return false;
         }
     }

@@ -2,6 +2,7 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Recovery;
 
 namespace GrainDb.Engine.Runs;
 
@@ -31,11 +32,18 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
 
     private Lock Gate => layers.Directory.Gate;
 
-    /// <summary>A cursor over all layers. It may skip versions whose summary is not wanted.</summary>
-    public MergingCursor NewCursor(ReadMode mode, Func<VersionSummary, bool>? isWanted = null) =>
+    /// <summary>
+    /// A cursor over all layers. It may skip versions whose summary is not wanted. It skips damaged blocks only if it
+    /// can tell of them.
+    /// </summary>
+    public MergingCursor NewCursor(
+        ReadMode mode,
+        Func<VersionSummary, bool>? isWanted = null,
+        Action<KeyGap>? skipped = null
+    ) =>
         new([
             .. table is null ? [] : (VersionCursor[])[new TableCursor(table, Gate)],
-            .. layers.Cursors(mode, isWanted),
+            .. layers.Cursors(mode, isWanted, skipped),
         ]);
 
     /// <summary>

@@ -203,7 +203,8 @@ internal sealed class CheckpointStore
         {
             return new(this, header, path, origin, pace);
         }
-        catch (Exception exception) when (exception is DiskFullException or OutOfMemoryException)
+        catch (Exception exception)
+            when (exception is DiskFullException or OutOfMemoryException || Descriptors.IsLack(exception))
         {
             _writing = false;
             throw;

@@ -6,8 +6,8 @@ namespace GrainDb.Engine.Wal;
 /// </summary>
 /// <remarks>
 /// Throws <see cref="DiskFullException"/> if there is no space or quota left, and <see cref="WalIOException"/> for
-/// every other failed system call. It repeats nothing. A file is durable after its sync <b>and</b>, if its name is new,
-/// changed or deleted, the sync of its directory. Implementations are thread-safe.
+/// every other failed system call. It repeats no write or sync. A file is durable after its sync <b>and</b>, if its
+/// name is new, changed or deleted, the sync of its directory. Implementations are thread-safe.
 /// </remarks>
 public interface IWalFileSystem
 {

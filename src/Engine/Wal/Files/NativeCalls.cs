@@ -52,7 +52,7 @@ internal static partial class NativeCalls
     {
         if (OperatingSystem.IsWindows())
             return; // Windows cannot sync directories; see NativeFileSystem
-        using var handle = OpenUnix(path);
+        using var handle = NativeErrors.Run("open", path, OpenUnix);
         Sync(handle, path);
     }
 

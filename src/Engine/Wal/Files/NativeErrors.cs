@@ -25,7 +25,23 @@ internal static class NativeErrors
             return null;
         });
 
+    /// <summary>
+    /// A call that lacked a descriptor has done nothing, so it is repeated after idle files were closed.
+    /// </summary>
     public static T Run<T>(string operation, string path, Func<string, T> action)
+    {
+        try
+        {
+            return RunOnce(operation, path, action);
+        }
+        catch (WalIOException exception) when (Descriptors.IsLack(exception))
+        {
+            Descriptors.CloseIdleFiles();
+            return RunOnce(operation, path, action);
+        }
+    }
+
+    private static T RunOnce<T>(string operation, string path, Func<string, T> action)
     {
         try
         {
@@ -43,16 +59,16 @@ internal static class NativeErrors
         var code = exception.HResult;
         if (OperatingSystem.IsWindows())
             code &= 0xFFFF;
-        return IsFull(code)
-            ? new DiskFullException(path, exception.Message)
+        return IsFull(code) ? new DiskFullException(path, exception.Message)
+            : Descriptors.IsLack(code) ? Descriptors.Lack(operation, path, code)
             : new WalIOException(operation, path, code, exception.Message);
     }
 
     public static IOException FromErrno(string operation, string path, int errno)
     {
         var message = new Win32Exception(errno).Message;
-        return IsFull(errno)
-            ? new DiskFullException(path, $"{operation}: {message}")
+        return IsFull(errno) ? new DiskFullException(path, $"{operation}: {message}")
+            : Descriptors.IsLack(errno) ? Descriptors.Lack(operation, path, errno)
             : new WalIOException(operation, path, errno, message);
     }
 

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;
@@ -51,6 +52,9 @@ public class WalCorruptionException : Exception
         Offset = offset;
         Reason = reason;
     }
+
+    /// <summary>The versions that a damaged block of a run had; null for other files.</summary>
+    internal KeyGap? Gap { get; init; }
 
     /// <summary>The damaged file, or the directory if a file is missing.</summary>
     public string File { get; }
