@@ -1,10 +1,14 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Meta;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Transactions;
@@ -337,6 +341,36 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
             var put = LeaseRows.Put(Encoding.ASCII.GetBytes($"stray/{name}"));
             return new(put.Key, (await ranges.WriteAsync("work", [put], null, budget, token)).Version, "", default);
         }
+    }
+
+    [Fact]
+    public async Task A_lease_that_does_not_answer_keeps_only_its_own_keys_from_the_sweep()
+    {
+        var token = TestContext.Current.CancellationToken;
+        await One.ExpectAsync(201, "PUT /v1/keyspaces/swept", "{'partitions':1}");
+        var blocked = DispatchProxy.Create<ILeaseRanges, BlockedLease>();
+        var (real, stuck) = (_cluster.Service<ILeaseRanges>(0), new LeaseRows("system.leases", Never));
+        ((BlockedLease)blocked).Ranges = real;
+        ((BlockedLease)blocked).Head = stuck.Head;
+        foreach (var (key, lease) in new[] { ("a", stuck), ("b", stuck with { Name = Never[..^1] + "1" }) })
+        {
+            var put = LeaseRows.Put(Encoding.ASCII.GetBytes(key)) with { LeaseDigest = lease.Digest };
+            Assert.Null(
+                (await real.WriteAsync("swept", [put], null, new(TimeProvider.System, Hanging.Limit), token)).Failure
+            );
+        }
+
+        var range = _cluster.Service<MetaCache>(0).Current!.FindActive("swept")!.Ranges[0];
+        var sweep = new RangeSweep(range, _cluster.Service<ILeasedKeys>(0), blocked, TimeProvider.System);
+
+        await Assert.ThrowsAsync<GrainDbException>(() => sweep.ContinueAsync(token));
+        await Assert.ThrowsAsync<GrainDbException>(() => sweep.ContinueAsync(token));
+        await One.ExpectAsync(200, "GET /v1/kv/swept/a");
+        await One.ExpectAsync(404, "GET /v1/kv/swept/b");
+
+        ((BlockedLease)blocked).Head = null;
+        await sweep.ContinueAsync(token);
+        await One.ExpectAsync(404, "GET /v1/kv/swept/a");
     }
 
     [Fact]

@@ -38,7 +38,7 @@ internal sealed class RangeSweep(RangeDescriptor range, ILeasedKeys keys, ILease
                 throw new GrainDbException(unread);
 
             // Copies, because a row shares its memory with a whole block.
-            _open.AddRange(page.Items.Select(key => key with { Key = key.Key.ToArray() }));
+            _open.InsertRange(0, page.Items.Select(key => key with { Key = key.Key.ToArray() }));
             _next = page.ResumeKey;
             await SettleAsync(silent, stopping);
         }
@@ -52,18 +52,22 @@ internal sealed class RangeSweep(RangeDescriptor range, ILeasedKeys keys, ILease
     /// <param name="stopping">The node stops.</param>
     private async Task SettleAsync(Dictionary<string, Failure> silent, CancellationToken stopping)
     {
-        var left = new List<ScanItem>();
+        var (unasked, failed) = (new List<ScanItem>(), new List<ScanItem>());
         foreach (var ofLease in _open.GroupBy(key => key.LeaseDigest!, StringComparer.Ordinal))
         {
             var (lease, budget) = (LeaseRows.OfDigest(ofLease.Key), new TimeBudget(time, CallTimeout));
-            var failure = silent.GetValueOrDefault(lease.Keyspace)
-                ?? await Strays.SettleAsync(lease, range.Keyspace, ofLease, budget, stopping);
-            if (failure is null)
-                continue;
-            silent[lease.Keyspace] = failure;
-            left.AddRange(ofLease);
+            if (silent.ContainsKey(lease.Keyspace))
+            {
+                unasked.AddRange(ofLease);
+            }
+            else if (await Strays.SettleAsync(lease, range.Keyspace, ofLease, budget, stopping) is { } failure)
+            {
+                silent[lease.Keyspace] = failure;
+                failed.AddRange(ofLease);
+            }
         }
 
-        _open = left;
+        // An undecided put can block one lease for long. The others of its keyspace then come first next time.
+        _open = [.. unasked, .. failed];
     }
 }
