@@ -91,7 +91,8 @@ internal static class Founding
     }
 
     /// <summary>
-    /// Gives a stopped node a new group with a new authority, if it is in one. A crash needs a repetition.
+    /// Gives a stopped node a new group with a new authority, if it is in one. Unless a region is named, the group has
+    /// that of the present one. A crash needs a repetition.
     /// </summary>
     /// <returns>False if the node uses another membership.</returns>
     public static bool TryBeginAnew(string data, string node, TextWriter output, TimeProvider time, string? region)
@@ -102,6 +103,9 @@ internal static class Founding
         {
             if (!cluster.HasJoined && !Directory.Exists(former))
                 return false;
+
+            // A crash may have come before the new group had its region, or after the former one had lost its files.
+            region ??= RegionOf(new(former)) ?? RegionOf(cluster);
             if (!Directory.Exists(former))
                 Directory.Move(cluster.Path, former);
             else if (Directory.Exists(cluster.Path))
@@ -143,6 +147,8 @@ internal static class Founding
 
     private static ClusterDirectory ClusterOf(string node) =>
         new(Path.Combine(node, MemberOptions.ClusterDirectoryName));
+
+    private static string? RegionOf(ClusterDirectory cluster) => cluster.Founding?.Record.Region ?? cluster.Origin?.Region;
 
     public static bool HasJoined(string node) => ClusterOf(node).HasJoined;
 

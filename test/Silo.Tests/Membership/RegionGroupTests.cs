@@ -127,6 +127,29 @@ public sealed class RegionGroupTests
         );
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("eu", false)]
+    [InlineData("eu", true)]
+    public async Task A_membership_that_begins_anew_keeps_its_region(string? region, bool wasInterrupted)
+    {
+        await using var members = new Members();
+        var cluster = new ClusterDirectory(members["old/a/cluster"]);
+        Directory.CreateDirectory(members["old/a"]);
+        cluster.Create();
+        cluster.Origin = new(Founder: null, region);
+        await File.WriteAllTextAsync(members["old/a/node.json"], "{}", Token);
+        await File.WriteAllTextAsync(Path.Combine(cluster.Path, MemberOptions.CertificateFile), "", Token);
+        if (wasInterrupted)
+            Directory.Move(cluster.Path, cluster.Path + ".former");
+
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            Assert.True(Founding.TryBeginAnew(members["old"], "a", TextWriter.Null, TimeProvider.System, region: null));
+            Assert.Equal(region, cluster.Founding!.Record.Region);
+        }
+    }
+
     private static async Task RefusedAsync(string reason, Func<Task> start) =>
         Assert.Contains(
             reason,

@@ -68,8 +68,6 @@ internal sealed class CatalogRecovery
         if (left.Except([_self]).ToList() is [_, ..] others)
             yield return $"Compare the previews on {string.Join(", ", others)}. "
                 + "Confirm only the one with the highest epoch, then the highest LSN.";
-        if (Snapshot.Regions.Count > 1)
-            yield return $"If each region has its own membership, confirm with --region {Snapshot.RegionOf(_self)}.";
         yield return "Later changes of the catalog are lost. API keys that were revoked since are valid again.";
         if (stored.Where(range => range.Value >= Snapshot.Catalog.NextRangeId).ToList() is [_, ..] unknown)
             yield return $"This catalog is older than the ranges {string.Join(", ", unknown)}. "
