@@ -148,7 +148,8 @@ internal static class Founding
     private static ClusterDirectory ClusterOf(string node) =>
         new(Path.Combine(node, MemberOptions.ClusterDirectoryName));
 
-    private static string? RegionOf(ClusterDirectory cluster) => cluster.Founding?.Record.Region ?? cluster.Origin?.Region;
+    private static string? RegionOf(ClusterDirectory cluster) =>
+        cluster.Founding?.Record.Region ?? cluster.Origin?.Region;
 
     public static bool HasJoined(string node) => ClusterOf(node).HasJoined;
 

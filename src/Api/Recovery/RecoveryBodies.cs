@@ -29,15 +29,16 @@ internal sealed record RecoveryPreviewView(
     IReadOnlyList<string> Warnings
 );
 
-/// <summary>A range without a majority.</summary>
+/// <summary>A range without a majority, or an eventual partition without a sound replica.</summary>
 internal sealed record StrandedRangeView(
     string Keyspace,
     long Range,
     [property: Description("Its first routing key, as base64url.")] string Start64,
     [property: Description("The routing key after it; null for the last range.")] string? End64,
-    [property: Description("The nodes of its lost voters.")] IReadOnlyList<string> Lost,
+    [property: Description("The nodes of its lost voters, or of its damaged eventual replicas.")]
+        IReadOnlyList<string> Lost,
     [property: Description("The node of the newest replica that remains.")] string? Source,
-    [property: Description("Null if the preview had no time to count them, or has met damage.")] long? Keys,
+    [property: Description("Null if the preview has not counted them, or has met damage.")] long? Keys,
     [property: Description("Later writes are lost. RFC 3339; null if the source has no record.")] string? LastRecordAt
 );
 

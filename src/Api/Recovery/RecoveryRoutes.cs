@@ -19,7 +19,8 @@ internal static class RecoveryRoutes
             .Needs(Permission.Admin)
             .WithDescription(
                 "Each strong range whose remaining voters are no majority goes on from its newest replica. "
-                    + "Writes that only the lost replicas had are lost."
+                    + "Each damaged eventual partition without a sound replica goes on with what can be read. "
+                    + "Writes that only the lost replicas or the damaged files had are lost."
             )
             .WithHeader(
                 KeyRequest.TimeoutHeader,

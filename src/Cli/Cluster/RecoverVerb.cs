@@ -24,7 +24,7 @@ internal sealed class RecoverVerb : Verb
         : base(
             "recover",
             """
-            Bring ranges back that have lost their majority for good.
+            Bring ranges back that have lost their majority for good, or all sound eventual replicas.
             Without --confirm it only shows what remains. If the catalog has no majority either, first stop all
             nodes, and run on one: graindb recover --data DIR --node NAME --lost NODES
             Example: graindb recover --lost node3,node4

@@ -77,6 +77,13 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string[]? Warnings { get; init; }
 
+    /// <summary>
+    /// The damaged eventual replicas that a recovery lets go on without what they cannot read; null if it has none. The
+    /// node of each takes it off this list when it has done so.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public GivenUpReplica[]? GivenUp { get; init; }
+
     /// <summary>Whether it is done when its node is empty, whichever operation moves the ranges.</summary>
     public bool Empties => Kind is OperationKind.Drain or OperationKind.Decommission;
 

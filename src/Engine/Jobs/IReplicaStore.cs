@@ -54,5 +54,8 @@ internal interface IReplicaStore
 internal readonly record struct StoredReplica(Guid Id, bool IsOpened, bool IsUnfilled)
 {
     /// <summary>Whether the last use found its files damaged or missing.</summary>
-    public bool IsBroken { get; init; }
+    public bool IsBroken => BrokenBy is not null;
+
+    /// <summary>What it found, with the file; null if it is not broken.</summary>
+    public string? BrokenBy { get; init; }
 }

@@ -7,10 +7,10 @@ namespace GrainDb.Engine.Life;
 /// idle, repaired when it breaks, and removed in the end. The node does what its life decides, one step at a time. Only
 /// <see cref="Break"/> and <see cref="RanOutOfMemory"/> may be called at any time, on any thread.
 /// <para>
-/// A replica that votes is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says
-/// why that is safe. If its files are then found damaged, and a leader asks, its log is put aside, and the leader fills
-/// the replica again. If its promise is lost too, another replica has to take its place. An eventual replica is
-/// replaced at once: the others have what it acknowledged. But any replica is opened again if only memory ran out.
+/// A replica is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says why that is
+/// safe. If the files of a voter are then found damaged, and a leader asks, its log is put aside, and the leader fills
+/// the replica again. If its promise is lost too, another replica has to take its place. That also holds for an
+/// eventual replica whose files are damaged.
 /// </para>
 /// </summary>
 /// <param name="votes">Whether it votes.</param>
@@ -95,14 +95,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <param name="mayReopen">
     /// Whether opening it again may help. Not when records contradict what is committed: a person has to look at that.
     /// </param>
-    public void Break(string reason, bool mayReopen = true)
-    {
-        var remedy =
-            !mayReopen ? Remedy.Inspect
-            : votes ? Remedy.Reopen
-            : Remedy.Replace;
-        BreakWith(remedy, LifeNews.Broken, reason);
-    }
+    public void Break(string reason, bool mayReopen = true) =>
+        BreakWith(mayReopen ? Remedy.Reopen : Remedy.Inspect, LifeNews.Broken, reason);
 
     /// <summary>The replica gave up its state, and answers nothing until it is opened again.</summary>
     public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
@@ -148,6 +142,11 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         {
             _brokenReason = brokenBefore; // the next attempt may find nothing wrong
             Tell(LifeNews.NotOpened, exception);
+            return false;
+        }
+        catch (WalCorruptionException damage) when (!votes && damage is not UnknownFormatException)
+        {
+            BreakWith(Remedy.Replace, LifeNews.Broken, damage.Message);
             return false;
         }
         catch (Exception exception)

@@ -150,12 +150,14 @@ internal static class OperationRows
         {
             OperationKind.Decommission => snapshot.FindNode(operation.Node!) is null or { State: NodeState.Removed },
             OperationKind.Drain => !Holds(snapshot, operation.Node!),
+            OperationKind.Recovery when (operation.GivenUp ?? []).Any(each => each.IsAwaited(snapshot)) => false,
             OperationKind.Failover
             or OperationKind.Recovery when snapshot.Failovers.Any(forced => forced.Id == operation.Id) =>
                 snapshot.Successions.All(succession =>
                     succession.Failover != operation.Id
                     || snapshot.FindMove(succession.Successor) is not { IsReached: false }
                 ),
+            OperationKind.Recovery when operation.GivenUp is not null => true,
             OperationKind.Regions or OperationKind.Failover => RuleProgress.IsDone(snapshot, operation),
             _ => snapshot.Balancer is not { IsPartial: true }
                 && snapshot.Moves.All(move => move.Operation != operation.Id || move.IsReached),

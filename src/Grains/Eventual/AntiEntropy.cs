@@ -77,7 +77,7 @@ internal sealed class AntiEntropy(
         transport.TakeMissed().ForEach(partition => ScheduleOf(partition).NoteMissed());
         ForgetGone();
         Begin(stopping);
-        await replacement.ReplaceLostAsync(stopping);
+        await replacement.ReplaceLostAsync(partition => ScheduleOf(partition).Request(), stopping);
         await departure.LeaveAsync(stopping);
     }
 
@@ -235,7 +235,10 @@ internal sealed class AntiEntropy(
             partition.Configuration,
             Guid.NewGuid()
         );
-        if (await round.RunAsync(notAfter, keepers, stopping) is not { } forgotten)
+        var result = await round.RunAsync(notAfter, keepers, stopping);
+        if (round.Problem is { } problem)
+            EventualHostLog.NotForgotten(Logger, partition.Range.Id, problem);
+        if (result is not { } forgotten || (forgotten == 0 && round.Problem is not null))
             return;
         instruments.Forgot(forgotten);
         EventualHostLog.Forgotten(Logger, partition.Range.Id, forgotten);

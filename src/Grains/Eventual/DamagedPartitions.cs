@@ -1,19 +1,24 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Sets eventual replicas with a damaged run aside, after their <see cref="Salvage"/>.
-/// <see cref="EventualReplacement"/> does the rest.
+/// Sets damaged eventual replicas aside, and <see cref="EventualReplacement"/> then replaces them. That takes a sound
+/// member (<see cref="SoundMembers"/>), or an operator's consent (<see cref="GivenUpReplica"/>). Until then the files
+/// stay where they are, because they may be the only copy.
 /// </summary>
 internal sealed class DamagedPartitions(
+    NodeOptions node,
     EventualHost host,
     EventualPartitions partitions,
     EventualTransport transport,
+    ICatalog catalog,
     EventualOptions options,
     StorageOptions storage,
     NodeStorage files,
@@ -25,6 +30,7 @@ internal sealed class DamagedPartitions(
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
+        await Task.WhenAll(host.Unreadable.Select(SetAsideIfCoveredAsync).ToList()).WaitAsync(stopping);
         foreach (var slot in host.Open)
         {
             if (
@@ -33,10 +39,75 @@ internal sealed class DamagedPartitions(
                 && await new Salvage(replica, transport, partition.Configuration, options).RunAsync(stopping)
                 && slot.Replica == replica
             )
+                await SetAsideAsync(slot.Range, replica.Id);
+        }
+
+        // The view from before a restart may have a consent that has ended, and that was for other damage.
+        if (catalog.Current is { } known && OwnConsents(known) is not [])
+            await GiveUpAsync(await catalog.RefreshAsync(stopping), stopping);
+    }
+
+    private async Task SetAsideIfCoveredAsync(RangeId range)
+    {
+        if (
+            host.IdOf(range) is { } id
+            && partitions.Find(range) is { } partition
+            && await SoundMembers.ExistAsync(transport, range, partition.Configuration, id)
+        )
+            await SetAsideAsync(range, id);
+    }
+
+    private Task SetAsideAsync(RangeId range, Guid replica)
+    {
+        NodeStorageLog.DamagedSetAside(Logger, range, files.AsidePathOf(range, replica));
+        return host.SetAsideAsync(range, replica);
+    }
+
+    private List<GivenUpReplica> OwnConsents(MetaSnapshot snapshot) =>
+        [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == node.Name).Distinct()];
+
+    private async Task GiveUpAsync(MetaSnapshot snapshot, CancellationToken stopping)
+    {
+        List<GivenUpReplica> ended = [];
+        foreach (var consent in OwnConsents(snapshot))
+        {
+            try
             {
-                NodeStorageLog.DamagedSetAside(Logger, slot.Range, files.AsidePathOf(slot.Range, replica.Id));
-                await host.SetAsideAsync(slot.Range, replica.Id);
+                if (!consent.IsAwaited(snapshot) || await TryGiveUpAsync(consent, stopping))
+                    ended.Add(consent);
+            }
+            catch (IOException exception)
+            {
+                ReportFailure(exception); // the next partition may have room
             }
         }
+
+        if (ended.Count > 0)
+            await catalog.UpdateAsync(now => GivenUpReplica.End(now, ended), stopping);
+    }
+
+    /// <returns>Whether the replica is durably sound now. One that is set aside ends its consent by its row.</returns>
+    private async Task<bool> TryGiveUpAsync(GivenUpReplica consent, CancellationToken stopping)
+    {
+        var (range, id) = (consent.Partition, consent.Replica.Id);
+        if (await host.FindAsync(range, id) is not { } replica)
+        {
+            if (host.IdOf(range) == id && host.FindSlot(range) is { Life.IsLost: true })
+                await SetAsideAsync(range, id);
+            return false;
+        }
+
+        var slot = host.FindSlot(range);
+        return slot?.Checkpoints is { } checkpoints
+            && (!replica.HasDamagedRun || await replica.TryGiveUpDamageAsync(Progress, KeepDamaged))
+            && await checkpoints.NowAsync() is not null;
+
+        void Progress()
+        {
+            stopping.ThrowIfCancellationRequested();
+            slot?.Touch();
+        }
+
+        void KeepDamaged() => EventualHostLog.DamageGivenUp(Logger, range, files.KeepDamagedRuns(range));
     }
 }

@@ -67,7 +67,5 @@ internal sealed class EventualAnswers(EventualHost host)
 
     /// <summary>Comparing a replica does not keep it in memory.</summary>
     private ValueTask<EventualReplica?> FindToCompareAsync(RangeId partition, Guid replica) =>
-        host.FindOpen(partition) is { BrokenReason: null } open && open.Id == replica
-            ? new(open)
-            : host.FindAsync(partition, replica);
+        host.FindOpen(partition) is { } open && open.Id == replica ? new(open) : host.FindAsync(partition, replica);
 }

@@ -166,7 +166,7 @@ internal sealed class EventualCoordinator(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,
                     $"the replica of partition {partition} on node {node.Name} cannot be used "
-                        + $"now{(host.FindSlot(partition)?.Life.Problem is { } reason ? $": {reason}" : "")}"
+                        + $"now{(host.FindSlot(partition)?.Problem is { } reason ? $": {reason}" : "")}"
                 )
             );
     }

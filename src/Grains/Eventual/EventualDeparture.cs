@@ -179,7 +179,10 @@ internal sealed class EventualDeparture(
         {
             // First, so that no crash leaves the files aside without a word.
             var path = storage.AsidePathOf(range, replica);
-            EventualHostLog.SetAside(logger, range, partition.Range.Keyspace, verdict.Refused, path);
+            if (verdict.Refused > 0)
+                EventualHostLog.SetAside(logger, range, partition.Range.Keyspace, verdict.Refused, path);
+            else
+                NodeStorageLog.DamagedSetAside(logger, range, path);
             await host.SetAsideAsync(range, replica);
         }
         else if (
@@ -201,7 +204,7 @@ internal sealed class EventualDeparture(
     )
     {
         if (host.FindSlot(move.Range) is { Life.IsLost: true })
-            return new(DepartureStep.Delete);
+            return new(DepartureStep.SetAside); // nobody can tell whether the others have all that it had
         if (await host.FindAsync(move.Range, replica) is not { } open)
             return new(DepartureStep.Wait, "the replica cannot be opened");
         return await new Departure(open, node.Name, transport, options, time).RunAsync(

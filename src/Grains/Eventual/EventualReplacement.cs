@@ -5,13 +5,14 @@ using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// Replaces replicas that this node lost, by damage or with its disk: (1) the node's manifest lists a replica of a new
+/// Replaces replicas that this node has lost or has set aside: (1) the node's manifest lists a replica of a new
 /// incarnation; (2) the partition's row names it, under the next version of the configuration. It joins, is compared
 /// with all others, and then counts for reads. After a crash between (1) and (2) the next attempt uses the listed
 /// replica. Only the node itself does this, so a row and a manifest that differ always mean that it is not finished.
@@ -23,7 +24,6 @@ namespace GrainDb.Grains.Eventual;
 internal sealed class EventualReplacement(
     NodeOptions node,
     NodeStorage storage,
-    EventualHost host,
     EventualPartitions partitions,
     MetaCache meta,
     TimeProvider time,
@@ -43,12 +43,14 @@ internal sealed class EventualReplacement(
     /// </summary>
     private string? _problem;
 
-    public async Task ReplaceLostAsync(CancellationToken cancellationToken)
+    /// <param name="compare">Has a new replica compared. Otherwise it would stay empty until somebody needs it.</param>
+    /// <param name="cancellationToken">The node stops.</param>
+    public async Task ReplaceLostAsync(Action<RangeId> compare, CancellationToken cancellationToken)
     {
         if (_looked is { } last && time.GetElapsedTime(last) < Interval)
             return;
         _looked = time.GetTimestamp();
-        if (!partitions.Own.Any(IsLost))
+        if (partitions.Own.Where(IsLost).Select(partition => partition.Range.Id).ToList() is not [_, ..] lost)
             return;
         try
         {
@@ -61,6 +63,8 @@ internal sealed class EventualReplacement(
                 EventualHostLog.NotReplaced(logger, exception.Message);
             _problem = exception.Message;
         }
+
+        lost.ForEach(compare);
     }
 
     private async Task ReplaceAllAsync(CancellationToken cancellationToken)
@@ -71,7 +75,7 @@ internal sealed class EventualReplacement(
             rows.AddRange(
                 FindOutdated(partition) is { } outdated
                     ? [snapshot.Leave(partition.Range, outdated)]
-                    : await ReplaceAsync(snapshot, partition)
+                    : Replace(snapshot, partition)
             );
 
         if (rows.Count > 0 && ReferenceEquals(snapshot, meta.Current))
@@ -80,9 +84,7 @@ internal sealed class EventualReplacement(
 
     /// <summary>This node's replica of a partition, if it has data and the partition's row names another.</summary>
     private ReplicaDescriptor? FindOutdated(EventualPartition partition) =>
-        storage.FindReplica(partition.Range.Id) is { IsOpened: true } listed
-        && listed.Id != partition.On(node.Name)!.Id
-        && host.FindSlot(partition.Range.Id) is not { Life.IsLost: true }
+        storage.FindReplica(partition.Range.Id) is { IsOpened: true } listed && listed.Id != partition.On(node.Name)!.Id
             ? new ReplicaDescriptor(node.Name, listed.Id)
             : null;
 
@@ -93,21 +95,12 @@ internal sealed class EventualReplacement(
         var hasLeft = (meta.Current?.FindMove(partition.Range.Id)?.Leaving ?? []).Any(left =>
             left.Id == storage.FindReplica(partition.Range.Id)?.Id
         );
-        return !hasLeft
-            && (
-                storage.FindReplica(partition.Range.Id)?.Id != wanted
-                || host.FindSlot(partition.Range.Id) is { Life.IsLost: true }
-            );
+        return !hasLeft && storage.FindReplica(partition.Range.Id)?.Id != wanted;
     }
 
-    private async Task<IEnumerable<MetaChange>> ReplaceAsync(MetaSnapshot snapshot, EventualPartition partition)
+    private IEnumerable<MetaChange> Replace(MetaSnapshot snapshot, EventualPartition partition)
     {
         var (range, old) = (partition.Range, partition.On(node.Name)!);
-        if (
-            storage.FindReplica(range.Id) is { } listed
-            && (listed.Id == old.Id || host.FindSlot(range.Id) is { Life.IsLost: true })
-        )
-            await host.RemoveReplicaAsync(range.Id, listed.Id, Epoch.Zero);
         var fresh = new ReplicaDescriptor(
             node.Name,
             storage.FindReplica(range.Id) is { IsOpened: false } unused ? unused.Id : Guid.NewGuid()

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -63,15 +64,21 @@ internal sealed class HintDelivery(
 
         if (IsTime(ref _aged, AgeingInterval) && await store.AgeAsync() is > 0 and var expired)
             EventualHostLog.HintsExpired(Logger, expired);
+        if (meta.Current is { } snapshot)
+            await HandOffAsync(store, snapshot, stopping);
+
+        // It comes last, because on a full disk it may fit only when the hints are delivered.
         if (store.ShouldCheckpoint())
             store.Checkpoint(stopping);
-        if (meta.Current is null)
-            return;
+    }
+
+    private async Task HandOffAsync(HintStore store, MetaSnapshot snapshot, CancellationToken stopping)
+    {
         // Hints for a node that will not come back go to those that took its place.
         var handoff = new Handoff(store, transport, ConfigurationOf, options, Time);
         foreach (
             var target in store.Targets.Where(target =>
-                live.Find(target.Node) is not null || meta.Current.IsGone(target.Node)
+                live.Find(target.Node) is not null || snapshot.IsGone(target.Node)
             )
         )
         {

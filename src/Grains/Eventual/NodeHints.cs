@@ -10,8 +10,9 @@ namespace GrainDb.Grains.Eventual;
 
 /// <summary>
 /// The hints that this node keeps for replicas on other nodes: a log in <c>hints/</c> of its data directory, open as
-/// long as the node runs. A damaged log is deleted, and a new one begins. Comparisons then bring the lost states to
-/// their replicas. Only states that no replica acknowledged are lost, in keyspaces that let hints count.
+/// long as the node runs. A damaged log is set aside, and a new one begins. Comparisons then bring the lost states to
+/// their replicas. Only states that no replica acknowledged are lost, in keyspaces that let hints count. A log of a
+/// newer program stays in its place for that program, and the node keeps no hints meanwhile.
 /// </summary>
 internal sealed class NodeHints(
     NodeOptions node,
@@ -45,13 +46,13 @@ internal sealed class NodeHints(
     public Task<CloseHintsAnswer> CloseAsync(CloseHintsRequest request) =>
         Store?.CloseAsync(request) ?? Task.FromResult(new CloseHintsAnswer(IsClosed: false, 0));
 
-    /// <summary>Opens the log if it is not open, or again after memory ran out. Blocks. One caller at a time.</summary>
+    /// <summary>Opens the log if it is not open, or again after it broke. Blocks. One caller at a time.</summary>
     public async Task TryOpenAsync()
     {
         HintStore? broken = null;
         lock (_opening)
         {
-            if (_store is { IsOutOfMemory: true })
+            if (_store is { BrokenReason: not null })
                 (broken, _store) = (_store, null);
         }
 
@@ -65,7 +66,7 @@ internal sealed class NodeHints(
             {
                 _store = OpenOrReplace();
             }
-            catch (IOException exception)
+            catch (Exception exception) when (exception is IOException or UnknownFormatException)
             {
                 EventualHostLog.HintsBroken(logger, exception.Message);
             }
@@ -89,10 +90,12 @@ internal sealed class NodeHints(
             {
                 return Open(Path.Combine(folder, name), incarnation);
             }
-            catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
+            catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
             {
-                EventualHostLog.HintsLost(logger, exception.Message);
-                Delete(folder, Path.Combine(folder, name));
+                var aside = Path.Combine(folder, $"aside-{name}");
+                EventualHostLog.HintsLost(logger, aside, damage.Message);
+                storage.Files.Rename(Path.Combine(folder, name), aside);
+                storage.Files.SyncDirectory(folder);
             }
         }
 
@@ -114,14 +117,6 @@ internal sealed class NodeHints(
             storage.Clock,
             EventualHost.OnThreadPool
         );
-
-    private void Delete(string folder, string directory)
-    {
-        foreach (var file in storage.Files.ListFiles(directory))
-            storage.Files.Delete(Path.Combine(directory, file));
-        storage.Files.DeleteDirectory(directory);
-        storage.Files.SyncDirectory(folder);
-    }
 
     private async Task CloseAsync()
     {

@@ -39,6 +39,6 @@ internal static partial class NodeStorageLog
     [LoggerMessage(1151, LogLevel.Warning, "a flush or merge of runs failed, and is tried again: {Reason}")]
     public static partial void RunNotWritten(ILogger logger, string reason);
 
-    [LoggerMessage(1152, LogLevel.Warning, "partition {Range}: its damaged replica is replaced; you may delete {Path}")]
+    [LoggerMessage(1152, LogLevel.Warning, "partition {Range}: its damaged replica is replaced, and kept as {Path}")]
     public static partial void DamagedSetAside(ILogger logger, RangeId range, string path);
 }

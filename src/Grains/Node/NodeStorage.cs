@@ -251,18 +251,40 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
 
     /// <summary>
     /// Removes a replica that is not in use, and keeps its files. After a crash behind the rename, the replica counts
-    /// as lost, and is removed as such.
+    /// as damaged, and is set aside again without files.
     /// </summary>
     /// <returns>False if the node does not have this replica.</returns>
     public bool TrySetAside(RangeId range, Guid replica)
     {
         if (FindReplica(range)?.Id != replica)
             return false;
-        Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
+        if (Files.DirectoryExists(DirectoryOf(range)))
+            Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
         RetireReplica(range, replica);
         DeleteReplica(range, replica);
         return true;
+    }
+
+    /// <summary>Gives the damaged runs of a replica second names, under which only an operator deletes them.</summary>
+    /// <returns>Their new directory.</returns>
+    public string KeepDamagedRuns(RangeId range)
+    {
+        var (directory, aside) = (DirectoryOf(range), AsidePathOf(range, Guid.NewGuid()));
+        Files.CreateDirectory(aside);
+        foreach (var mark in Files.ListFiles(directory))
+        {
+            if (
+                WalFileNames.TryParseDamagedRun(mark, out var id)
+                && WalFileNames.Run(id) is var name
+                && Files.FileExists(Path.Combine(directory, name))
+            )
+                Files.Link(Path.Combine(directory, name), Path.Combine(aside, name));
+        }
+
+        Files.SyncDirectory(aside);
+        Files.SyncDirectory(_rangesDirectory);
+        return aside;
     }
 
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>

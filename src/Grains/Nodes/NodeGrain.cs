@@ -39,6 +39,7 @@ internal sealed class NodeGrain(
     NodeOptions node,
     NodeStorage storage,
     IncomingCopies copies,
+    SuccessorFilling filling,
     NodeReplicas replicas,
     ReplicaHost host,
     LocalRanges local,
@@ -73,7 +74,8 @@ internal sealed class NodeGrain(
 
     public Task<Failure?> ReserveRoomAsync(RoomRequest request) => Task.Run(() => copies.Reserve(request));
 
-    public Task<RefusedCopy[]> GetRefusedCopiesAsync() => Task.FromResult(copies.FindRefused());
+    public Task<RefusedCopy[]> GetRefusedCopiesAsync() =>
+        Task.FromResult<RefusedCopy[]>([.. copies.FindRefused(), .. filling.FindStalled()]);
 
     public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
         Task.Run(() => replicas.HostOf(range).RemoveReplicaAsync(range, replica, epoch));

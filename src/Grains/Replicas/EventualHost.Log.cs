@@ -6,11 +6,7 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>Log messages of eventual replicas: event ids 2100–2199.</summary>
 internal static partial class EventualHostLog
 {
-    [LoggerMessage(
-        2100,
-        LogLevel.Error,
-        "partition {Partition} is broken on this node, and another replica replaces it: {Reason}"
-    )]
+    [LoggerMessage(2100, LogLevel.Error, "partition {Partition} is broken on this node: {Reason}")]
     public static partial void Broken(ILogger logger, RangeId partition, string reason);
 
     [LoggerMessage(2101, LogLevel.Error, "partition {Partition} cannot be opened now: {Reason}")]
@@ -52,9 +48,9 @@ internal static partial class EventualHostLog
     [LoggerMessage(
         2107,
         LogLevel.Error,
-        "the log of hints is damaged and its hints are lost; starting a new one: {Reason}"
+        "the log of hints is damaged and its hints are lost; keeping it as {Path} and starting a new one: {Reason}"
     )]
-    public static partial void HintsLost(ILogger logger, string reason);
+    public static partial void HintsLost(ILogger logger, string path, string reason);
 
     [LoggerMessage(
         2119,
@@ -101,6 +97,27 @@ internal static partial class EventualHostLog
             + "replica {Replica}. What was written or deleted since is only in the data directories used meanwhile"
     )]
     public static partial void Reinstated(ILogger logger, RangeId partition, string keyspace, Guid replica);
+
+    [LoggerMessage(
+        2117,
+        LogLevel.Warning,
+        "partition {Partition}: a round did not forget all deleted keys, and the next one tries again: {Reason}"
+    )]
+    public static partial void NotForgotten(ILogger logger, RangeId partition, string reason);
+
+    [LoggerMessage(
+        2118,
+        LogLevel.Warning,
+        "partition {Partition} goes on without the keys of its damaged blocks; their files stay in {Path}"
+    )]
+    public static partial void DamageGivenUp(ILogger logger, RangeId partition, string path);
+
+    [LoggerMessage(
+        2120,
+        LogLevel.Information,
+        "partition {Partition}: dropped {Bytes} bytes of expired values, because the disk is full"
+    )]
+    public static partial void Shed(ILogger logger, RangeId partition, long bytes);
 
     [LoggerMessage(2112, LogLevel.Warning, "lost replicas of this node are not replaced yet: {Reason}")]
     public static partial void NotReplaced(ILogger logger, string reason);

@@ -3,14 +3,15 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Replicas;
 
 /// <summary>
-/// This node's eventual replicas. A damaged one is never used again: <c>EventualReplacement</c> puts another one, of a
-/// new incarnation, in its place.
+/// This node's eventual replicas. One whose files are damaged is not opened again while the process runs.
+/// <c>DamagedPartitions</c> decides when another one, of a new incarnation, may take its place.
 /// </summary>
 internal sealed class EventualHost(
     NodeOptions node,
@@ -32,6 +33,21 @@ internal sealed class EventualHost(
     private static readonly TimeSpan RoomRound = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _largeLoad = new();
+
+    /// <summary>The partitions whose replicas could not be opened, because their files are damaged or gone.</summary>
+    public IEnumerable<RangeId> Unreadable => Slots.Where(slot => slot.Life.IsLost).Select(slot => slot.Range);
+
+    public override ReplicaReport Report(RangeId range, Guid replica)
+    {
+        var report = base.Report(range, replica);
+        return FindSlot(range) is { Life.IsLost: true } slot
+            ? report with
+            {
+                Detail = $"range {range} is broken on node {node.Name}: {slot.Problem}",
+                IsDamagedPartition = true,
+            }
+            : report;
+    }
 
     /// <summary>The id of this node's replica, if it has one that is eventual.</summary>
     public Guid? IdOf(RangeId partition) =>
@@ -56,8 +72,9 @@ internal sealed class EventualHost(
             : new((EventualReplica?)null);
     }
 
-    /// <summary>The replica where it is in memory; for what must not keep it there.</summary>
-    public EventualReplica? FindOpen(RangeId partition) => FindSlot(partition)?.Replica;
+    /// <summary>The replica where it is in memory and works; for what must not keep it there.</summary>
+    public EventualReplica? FindOpen(RangeId partition) =>
+        FindSlot(partition)?.Replica is { BrokenReason: null } open ? open : null;
 
     /// <summary>Whether the replica stays on disk because the node has no memory for it.</summary>
     public bool LacksRoom(RangeId partition) => FindSlot(partition) is { LacksRoom: true };
@@ -75,7 +92,7 @@ internal sealed class EventualHost(
         new(range, node.Name, Time, new ReplicaLife(votes: false, Time, (news, reason) =>
             {
                 if (news == LifeNews.Broken)
-                    EventualHostLog.Broken(logger, range, reason);
+                    EventualHostLog.Broken(logger, range, FindSlot(range)?.Problem ?? reason);
                 else if (news == LifeNews.OutOfMemory)
                     ReplicaHostLog.OutOfMemory(logger, range);
                 else if (news == LifeNews.NotOpened)

@@ -12,7 +12,12 @@ namespace GrainDb.Grains.Replicas;
 internal sealed class EventualSlot(RangeId range, string node, TimeProvider time, ReplicaLife life)
     : FamilySlot(range, node, life)
 {
+    private const string WayOut =
+        "It is replaced when another replica is sound. If none is, put sound files back and restart the node, "
+        + "restore a backup, or run `graindb recover`";
+
     private long _lastUsed;
+    private volatile bool _wasClosedDamaged;
 
     /// <summary>In memory; null when it is not.</summary>
     public volatile EventualReplica? Replica;
@@ -21,6 +26,9 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
     public volatile bool LacksRoom;
 
     public override ILoggedReplica? Logged => Replica;
+
+    /// <summary>What keeps the replica from being used, and what helps; null if nothing is known to.</summary>
+    public string? Problem => Life.IsLost ? $"{Life.BrokenReason}. {WayOut}" : Life.BrokenReason ?? Life.Problem;
 
     /// <summary>
     /// When it last agreed with all others, and when it was first opened, by the wall clock; null before.
@@ -39,7 +47,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
     public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
     {
         if (Replica is not { } replica)
-            return idle;
+            return idle with { IsDamagedPartition = _wasClosedDamaged };
         var figures = replica.GetFigures();
         var standing = figures.Standing;
         return idle with
@@ -62,6 +70,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
                             : null
                         : "it joins the partition"
                 ),
+            IsDamagedPartition = replica.HasDamagedRun,
             Keys = figures.Keys,
             Bytes = figures.Bytes,
             Eventual = new EventualReplicaReport(
@@ -80,6 +89,7 @@ internal sealed class EventualSlot(RangeId range, string node, TimeProvider time
     public override Task CloseAsync()
     {
         var replica = Replica!;
+        _wasClosedDamaged = replica.HasDamagedRun;
         Replica = null;
         return Task.Run(replica.CloseAsync);
     }

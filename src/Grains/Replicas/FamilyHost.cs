@@ -32,7 +32,10 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
     protected long Started { get; private set; } = time.GetTimestamp();
 
     /// <summary>Replicas in memory.</summary>
-    public IEnumerable<TSlot> Open => _slots.Select(slot => slot.Value).Where(slot => slot.Logged is not null);
+    public IEnumerable<TSlot> Open => Slots.Where(slot => slot.Logged is not null);
+
+    /// <summary>Replicas that somebody has needed.</summary>
+    protected IEnumerable<TSlot> Slots => _slots.Select(slot => slot.Value);
 
     /// <summary>Stops after the grains and before the data directory is given back.</summary>
     public void Participate(ISiloLifecycle observer) =>
@@ -90,7 +93,7 @@ internal abstract class FamilyHost<TSlot>(NodeStorage storage, TimeProvider time
         });
     }
 
-    public ReplicaReport Report(RangeId range, Guid replica)
+    public virtual ReplicaReport Report(RangeId range, Guid replica)
     {
         var idle = new ReplicaReport
         {

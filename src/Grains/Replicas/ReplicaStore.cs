@@ -18,7 +18,7 @@ internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, Incomi
         storage.FindReplica(range) is { } entry
             ? new(entry.Id, entry.IsOpened, entry.IsUnfilled)
             {
-                IsBroken = host.FindSlot(range)?.Broken is { Code: ErrorCode.Corruption },
+                BrokenBy = host.FindSlot(range)?.Broken is { Code: ErrorCode.Corruption } broken ? broken.Detail : null,
             }
             : null;
 

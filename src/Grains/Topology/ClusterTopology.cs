@@ -309,6 +309,11 @@ internal sealed class ClusterTopology(
     )
     {
         var awaited = operation.State == OperationState.Running ? OperationRows.Awaited(snapshot, operation) : [];
+
+        // A successor has no voter until it is filled. Its node knows better why it is not.
+        awaited = awaited.Where(range =>
+            refused?.Contains(range.Id) != true || snapshot.Successions.All(row => row.Successor != range.Id)
+        );
         return await majorities.FindLossAsync(snapshot, awaited, cancellationToken) is var (_, loss)
             ? OperationRows.View(snapshot, operation, loss)
             : View(snapshot, operation, refused);
@@ -339,6 +344,8 @@ internal sealed class ClusterTopology(
             && RuleProgress.FindDown(snapshot, operation, name => live.Find(name) is not null) is [_, ..] needed
         )
             return $"{string.Join(", ", needed)}: down; the rules need nodes there";
+        if ((operation.GivenUp ?? []).FirstOrDefault(each => each.IsAwaited(snapshot)) is { } damaged)
+            return $"{damaged.Replica.Node}: has yet to give up the damaged files of partition {damaged.Partition}";
         if (
             OperationRows
                 .Awaited(snapshot, operation)

@@ -283,4 +283,8 @@ public sealed record RoundAnswer(
     /// <summary><see cref="RoundStep.Begin"/>: the position that the replica noted.</summary>
     [Id(4)]
     public Replicas.Lsn Mark { get; init; }
+
+    /// <summary>Why the replica is <see cref="EventualOutcome.Unable"/>; null if it does not say.</summary>
+    [Id(5)]
+    public string? Detail { get; init; }
 }

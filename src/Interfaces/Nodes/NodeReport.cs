@@ -93,6 +93,13 @@ public sealed record ReplicaReport
     /// </summary>
     [Id(31)]
     public Guid[]? FollowersBehind { get; init; }
+
+    /// <summary>
+    /// Whether an eventual replica has damaged files. If it is <see cref="ReplicaState.Broken"/> it can read nothing,
+    /// and otherwise all but some blocks of its runs.
+    /// </summary>
+    [Id(50)]
+    public bool IsDamagedPartition { get; init; }
 }
 
 /// <summary>The replicas of a node.</summary>

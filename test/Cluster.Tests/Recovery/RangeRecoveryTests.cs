@@ -3,6 +3,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Failover;
@@ -138,6 +139,40 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
         await _cluster.RestartAsync(0);
         await RecoverAsync(0, new([], null));
         Assert.True((await _cluster.GetAsync(0, "kept", "first")).Found);
+    }
+
+    [LongFact]
+    public async Task A_recovery_whose_source_turns_out_damaged_names_the_file_and_a_way_out_that_works()
+    {
+        var pair = await CreateAsync("pair", 2);
+        var (kept, lost) = (pair.Order[0], pair.Order[1]);
+        var folder = _cluster.Service<NodeStorage>(kept).DirectoryOf(pair.Id);
+        await _cluster.StopAsync(lost);
+        await _cluster.UntilAsync(() => Task.FromResult(!_cluster.Service<INodes>(kept).IsUp($"Silo_{lost}")));
+        var replica = pair.Host(kept).FindSlot(pair.Id)!;
+        ((IRunOwner)replica.Replica!).Freeze();
+        await replica.Checkpoints!.NowAsync();
+        var (recovery, request) = (_cluster.Service<IRecovery>(kept), new RecoveryRequest([$"Silo_{lost}"], "pair"));
+        var plan = (await recovery.PreviewAsync(request, Token)).Plan;
+        var run = Directory.GetFiles(folder, "*.run").Single();
+        using (var file = _cluster.Service<NodeStorage>(kept).Files.Open(run))
+            file.Write(0, "damage"u8);
+        _cluster.Service<NodeStorage>(kept).Runs.Cache.Clear();
+
+        var id = (await recovery.RecoverAsync(request, plan, Token)).Id;
+
+        var topology = _cluster.Service<IClusterTopology>(kept);
+        await _cluster.UntilAsync(async () =>
+            (await topology.GetOperationAsync(id, Token))!.WaitingFor is { } reason
+            && reason.Contains(run, StringComparison.Ordinal)
+            && reason.Contains($"graindb give-up {pair.Id}", StringComparison.Ordinal)
+        );
+        var damage = _cluster.Service<IRangeDamage>(kept);
+        await damage.GiveUpAsync(pair.Id, (await damage.PreviewAsync(pair.Id, Token)).Plan, Token);
+        await _cluster.UntilAsync(async () =>
+            (await topology.GetOperationAsync(id, Token))!.State == OperationState.Done
+        );
+        Assert.Null((await _cluster.PutAsync(kept, "pair", "second", "value")).Failure);
     }
 
     private static async Task RefusesAsync(ErrorCode code, Task request) =>

@@ -179,15 +179,13 @@ internal sealed class EventualTrio
         );
 
     public int? Round(string node, params string[] hintKeepers) =>
-        Run(
-            new TombstoneRound(
-                Replica(node),
-                new Links(this, node),
-                Repair(node),
-                Configuration,
-                new Guid(++_rounds, 1, 0, new byte[8])
-            ).RunAsync(Timestamp.Max, hintKeepers, CancellationToken.None)
-        );
+        Run(NewRound(node).RunAsync(Timestamp.Max, hintKeepers, CancellationToken.None));
+
+    public TombstoneRound NewRound(string node) =>
+        new(Replica(node), new Links(this, node), Repair(node), Configuration, new Guid(++_rounds, 1, 0, new byte[8]));
+
+    public bool HasSoundMemberBeside(string node) =>
+        Run(SoundMembers.ExistAsync(new Links(this, node), Partition, Configuration, Replica(node).Id));
 
     public HandoffReport HandOff(string node, ReplicaDescriptor target) =>
         Run(NewHandoff(node).RunAsync(target, CancellationToken.None));

@@ -1,6 +1,8 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
@@ -10,6 +12,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Eventual;
 
@@ -23,10 +26,14 @@ internal sealed class ReplicaRig
         FaultyFileSystem disk,
         ConflictPolicy policy,
         ReplicaStanding beginning,
-        IdempotencyBounds? idempotency = null
+        IdempotencyBounds? idempotency = null,
+        WalOptions? wal = null,
+        bool hasRuns = false
     )
     {
         Disk = disk;
+        Runs = hasRuns ? new(new MemoryGuard("node1", long.MaxValue), _flushes.Enqueue) : null;
+        Runs?.Cache.FixedCapacity = 0;
         if (!disk.DirectoryExists("/eventual"))
         {
             disk.CreateDirectory("/eventual");
@@ -34,9 +41,10 @@ internal sealed class ReplicaRig
         }
 
         Replica = EventualReplica.Open(
-            new(new RangeId(7), Id, "/eventual", policy, beginning, Small, new GroupCommitOptions(1 << 20, 64))
+            new(new RangeId(7), Id, "/eventual", policy, beginning, wal ?? Small, new GroupCommitOptions(1 << 20, 64))
             {
                 Idempotency = idempotency ?? IdempotencyBounds.Default,
+                Runs = Runs,
             },
             disk,
             new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset),
@@ -57,12 +65,32 @@ internal sealed class ReplicaRig
 
     public FaultyFileSystem Disk { get; }
 
+    public RunStorage? Runs { get; }
+
     public FakeTimeProvider Time { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     public EventualReplica Replica { get; }
 
     public static ReplicaRig New(ConflictPolicy policy = ConflictPolicy.Siblings) =>
         new(new FaultyFileSystem(), policy, ReplicaStanding.First);
+
+    /// <summary>With the sizes of a server, and runs without a cache.</summary>
+    public static ReplicaRig OnRuns() =>
+        new(
+            new FaultyFileSystem(),
+            ConflictPolicy.Siblings,
+            ReplicaStanding.First,
+            wal: WalOptions.Default,
+            hasRuns: true
+        );
+
+    /// <summary>A put of random bytes, which expire after a second unless they are lasting.</summary>
+    public static EventualWrite Random(string key, int bytes, bool isLasting = false) =>
+        Put(key, "") with
+        {
+            Value = System.Security.Cryptography.RandomNumberGenerator.GetBytes(bytes),
+            TimeToLive = isLasting ? null : TimeSpan.FromSeconds(1),
+        };
 
     public static EventualWrite Put(string key, string value, ReadOnlyMemory<byte> context = default) =>
         new()
@@ -80,6 +108,42 @@ internal sealed class ReplicaRig
     {
         while (_flushes.TryDequeue(out var flush))
             flush();
+    }
+
+    /// <summary>Runs the waiting work, and returns the most bytes that one piece of it has allocated.</summary>
+    public long FlushMeasured()
+    {
+        var most = 0L;
+        while (_flushes.TryDequeue(out var flush))
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            flush();
+            most = Math.Max(most, GC.GetAllocatedBytesForCurrentThread() - before);
+        }
+
+        return most;
+    }
+
+    public void MoveToRuns()
+    {
+        ((IRunOwner)Replica).Freeze();
+        ((IRunOwner)Replica).FlushFrozen();
+    }
+
+    /// <summary>A whole round. Returns how many keys each of its steps has forgotten.</summary>
+    public List<int> Forget()
+    {
+        var (round, epoch, notAfter) = (Guid.NewGuid(), Replica.Standing.Epoch + 1, Timestamp.Max);
+        Step(RoundStep.Begin, round);
+        Step(RoundStep.Enter, round, epoch);
+        List<int> steps = [];
+        for (RoundAnswer? answer = null; answer is not { IsComplete: true }; steps.Add(answer.Forgotten))
+        {
+            answer = Step(RoundStep.Collect, round, epoch, notAfter);
+            Assert.Equal((EventualOutcome.Done, null), (answer.Outcome, answer.Detail));
+        }
+
+        return steps;
     }
 
     public T Run<T>(Task<T> task)
@@ -110,5 +174,12 @@ internal sealed class ReplicaRig
     }
 
     /// <summary>The process is killed; another one opens what is on the disk.</summary>
-    public ReplicaRig Restart(FaultyFileSystem disk) => new(disk, Replica.Options.Policy, Replica.Options.Beginning);
+    public ReplicaRig Restart(FaultyFileSystem disk) =>
+        new(
+            disk,
+            Replica.Options.Policy,
+            Replica.Options.Beginning,
+            wal: Replica.Options.Wal,
+            hasRuns: Runs is not null
+        );
 }

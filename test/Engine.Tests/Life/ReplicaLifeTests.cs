@@ -162,15 +162,16 @@ public sealed class ReplicaLifeTests
     }
 
     [Fact]
-    public void An_eventual_replica_that_broke_is_replaced_by_another_one()
+    public void An_eventual_replica_is_lost_only_if_its_files_are_damaged()
     {
         var (damaged, failed) = (Life(votes: false), Life(votes: false));
         Use(damaged, byLeader: false, Damage);
         Use(failed);
         failed.Break(FailedSync);
 
-        Assert.True(damaged.IsLost && failed.IsLost);
-        Assert.False(Use(failed));
+        Assert.Equal((true, false), (damaged.IsLost, failed.IsLost));
+        Assert.Equal((false, true), (Use(damaged), Use(failed)));
+        Assert.Equal(LifeState.Open, failed.State);
     }
 
     [Fact]

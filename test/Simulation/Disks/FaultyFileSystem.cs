@@ -36,6 +36,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
     /// <summary>How often a file was opened to be read.</summary>
     public int ReadsBegun { get; private set; }
 
+    public long BytesRead { get; private set; }
+
     /// <summary>Bytes written so far.</summary>
     public long BytesWritten { get; private set; }
 
@@ -208,6 +210,7 @@ public sealed class FaultyFileSystem : IWalFileSystem
                 return 0;
             var count = (int)Math.Min(destination.Length, inode.Length - offset);
             inode.Bytes.Slice((int)offset, count).CopyTo(destination);
+            BytesRead += count;
             return count;
         }
     }

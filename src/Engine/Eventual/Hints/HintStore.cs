@@ -107,6 +107,7 @@ public sealed class HintStore : IDisposable
     /// <exception cref="WalCorruptionException">
     /// A file is damaged: the hints are lost, and a new log has to replace it.
     /// </exception>
+    /// <exception cref="UnknownFormatException">A newer program has written to it. Nothing may replace it.</exception>
     /// <exception cref="DiskFullException">There is no room to create or mend it; nothing is lost.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static HintStore Open(
@@ -127,9 +128,11 @@ public sealed class HintStore : IDisposable
             store.CountMemory();
             return store;
         }
-        catch
+        catch (Exception exception)
         {
             log.Dispose();
+            if (exception is InvalidDataException unknown)
+                throw new UnknownFormatException(options.Directory, unknown);
             throw;
         }
     }
@@ -155,7 +158,10 @@ public sealed class HintStore : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         var refused = new CloseHintsAnswer(IsClosed: false, 0);
-        return _commits.RunAsync<CloseHintsAnswer>(new(0, batch => Close(batch, request), _ => refused), _ => refused);
+        return _commits.RunAsync<CloseHintsAnswer>(
+            new(0, batch => Close(batch, request), _ => refused) { GivesRoomBack = true },
+            _ => refused
+        );
     }
 
     /// <summary>The oldest hints for a replica, up to so many bytes; at least one when there is one.</summary>
@@ -189,14 +195,18 @@ public sealed class HintStore : IDisposable
     /// <returns>How many.</returns>
     public async Task<int> AgeAsync()
     {
-        var dropped = await _commits.RunAsync<int>(new(0, Age, _ => 0), _ => 0);
+        var dropped = await _commits.RunAsync<int>(new(0, Age, _ => 0) { GivesRoomBack = true }, _ => 0);
         if (dropped > 0)
             DropInstruments.Hints.Add(dropped);
         return dropped;
     }
 
-    /// <summary>Whether enough was logged since the last checkpoint to write another.</summary>
-    public bool ShouldCheckpoint() => _log.ShouldCheckpoint(Bytes);
+    /// <summary>Whether enough was logged or delivered since the last checkpoint to write another.</summary>
+    public bool ShouldCheckpoint()
+    {
+        lock (_gate)
+            return _log.ShouldCheckpoint(_state.Bytes) || _log.ShouldShrink(_state.Bytes, _applied.Next);
+    }
 
     /// <summary>Writes a checkpoint while work goes on, then truncates the log. Blocks; one at a time.</summary>
     public void Checkpoint(CancellationToken cancellationToken)
@@ -221,7 +231,7 @@ public sealed class HintStore : IDisposable
             block.Int64(pair.Value);
         });
         checkpoint.Commit();
-        _log.TruncatePrefix(start.Next);
+        _log.Trim(hints.Sum(hint => (long)hint.Bytes), start.Next, pace: null, cancellationToken);
 
         void Write<T>(byte kind, List<T> items, Action<T> write)
         {
@@ -274,7 +284,10 @@ public sealed class HintStore : IDisposable
                     return true;
                 },
                 _ => false
-            ),
+            )
+            {
+                GivesRoomBack = true,
+            },
             _ => false
         );
 
@@ -288,6 +301,7 @@ public sealed class HintStore : IDisposable
     {
         lock (_gate)
         {
+            _log.NoteStateBytes(_state.Bytes);
             try
             {
                 batch.Apply();
@@ -396,6 +410,9 @@ public sealed class HintStore : IDisposable
 
         foreach (var record in _log.ReplayFrom(_applied.Next))
         {
+            if (record.Flags != 0)
+                throw new InvalidDataException($"record {record.Lsn} of the hint log has unknown flags {record.Flags}");
+            _log.NoteStateBytes(_state.Bytes);
             _state.Apply(record.Type, record.Lsn, record.Payload);
             _applied = record.Lsn;
         }
@@ -407,6 +424,8 @@ public sealed class HintStore : IDisposable
     {
         var reader = new PayloadReader(block, "block of a checkpoint of hints");
         var kind = reader.Byte();
+        if (kind is not (HintsBlock or LostBlock or ClosedBlock))
+            throw reader.Bad($"kind {kind} is not known");
         while (!reader.IsAtEnd)
         {
             switch (kind)
@@ -420,8 +439,6 @@ public sealed class HintStore : IDisposable
                 case ClosedBlock:
                     _state.Closed[new RangeId(reader.Int64())] = reader.Int64();
                     break;
-                default:
-                    throw reader.Bad($"kind {kind} is not known");
             }
         }
     }

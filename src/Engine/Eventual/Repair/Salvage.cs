@@ -84,9 +84,9 @@ internal sealed class Salvage(
         return (states, unreadable);
     }
 
-    /// <summary>A damaged member says so in its detail. So two of them never rely on each other.</summary>
     private async Task<bool> TryGiveAsync(ReplicaDescriptor member, long epoch, KeyState[] states) =>
         transport.IsReachable(member.Node)
         && await transport.MergeAsync(replica.Partition, member, new(member.Id, configuration.Version, epoch, states))
-            is { Outcome: EventualOutcome.Done, NeedsRepair: false, Detail: "", Memory: < MemoryLevel.Full };
+            is { Memory: < MemoryLevel.Full } answer
+        && SoundMembers.IsSound(answer);
 }

@@ -60,6 +60,9 @@ public sealed class TombstoneRound
     )
         : this(replica, transport, repair, configuration, id) { }
 
+    /// <summary>The first reason why the round ended early, also at only one replica; null if it did not.</summary>
+    internal string? Problem { get; private set; }
+
     /// <summary>Carries it out.</summary>
     /// <param name="notAfter">Keys that were deleted or expired later stay.</param>
     /// <param name="hintKeepers">
@@ -100,7 +103,10 @@ public sealed class TombstoneRound
                     is not { IsClosed: true, Outstanding: 0 }
                 && !early
             )
+            {
+                Problem ??= $"node {node} may still have older hints";
                 return null;
+            }
         }
 
         return await CollectAsync(epoch, notAfter, cancellationToken);
@@ -112,8 +118,11 @@ public sealed class TombstoneRound
         {
             foreach (var member in _configuration.Members.Where(member => member.Id != _replica.Id))
             {
-                if (!(await _repair.ExchangeAsync(member, _configuration, cancellationToken)).IsComplete)
-                    return false;
+                var report = await _repair.ExchangeAsync(member, _configuration, cancellationToken);
+                if (report.IsComplete)
+                    continue;
+                Problem ??= $"the comparison with node {member.Node} ended: {report.Problem}";
+                return false;
             }
         }
 
@@ -152,6 +161,10 @@ public sealed class TombstoneRound
             member.Id == _replica.Id
                 ? await _replica.StepAsync(request)
                 : await _transport.StepAsync(_replica.Partition, member, request);
-        return answer is { Outcome: EventualOutcome.Done } ? answer : null;
+        if (answer is { Outcome: EventualOutcome.Done })
+            return answer;
+        Problem ??=
+            $"step {step} failed on node {member.Node}: {answer?.Detail ?? answer?.Outcome.ToString() ?? "no answer"}";
+        return null;
     }
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -16,14 +17,15 @@ namespace GrainDb.Engine.Eventual;
 /// </content>
 public sealed partial class EventualReplica
 {
-    /// <summary>Most keys that one step of a round forgets.</summary>
-    private const int MaxForgotten = 4096;
+    /// <summary>Stands for the answer of a merge that has filled its batch, and goes on in the next.</summary>
+    private static readonly MergeAnswer Unfinished = new(EventualOutcome.Unable, "");
 
     private static readonly TimeSpan OverloadedRetry = TimeSpan.FromSeconds(1);
 
     // Of the current round. A restart forgets it, which ends the round.
     private Guid _round;
     private Lsn _roundMark;
+    private DeadKeyWalk _forgetting = new(inRuns: true);
     private int _repairMarks;
 
     /// <summary>
@@ -68,20 +70,21 @@ public sealed partial class EventualReplica
         );
     }
 
-    /// <summary>Merges states, durably.</summary>
+    /// <summary>
+    /// Merges states, durably. Small states may meet large ones here, so one request may take several batches.
+    /// </summary>
     public Task<MergeAnswer> MergeAsync(MergeRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        (ReadOnlyMemory<byte> Key, DottedSet State)[] items;
+        Queue<(ReadOnlyMemory<byte> Key, DottedSet State)> items;
         try
         {
             // One record is enough for a key that several writes in one message changed.
-            items =
-            [
-                .. request
+            items = new(
+                request
                     .Items.GroupBy(item => item.Key, item => DottedSetCodec.Decode(item.State), KeyComparer.Instance)
-                    .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next)))),
-            ];
+                    .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next))))
+            );
         }
         catch (InvalidDataException exception)
         {
@@ -93,7 +96,10 @@ public sealed partial class EventualReplica
                 request.Items.Sum(item => item.Key.Length + item.State.Length),
                 batch => Merge(batch, request, items),
                 exception => Answer(EventualOutcome.Unable, exception.Message)
-            ),
+            )
+            {
+                IsUnfinished = static answer => ReferenceEquals(answer, Unfinished),
+            },
             refusal => Answer(EventualOutcome.Unable, refusal.Reason)
         );
     }
@@ -342,8 +348,42 @@ public sealed partial class EventualReplica
     public Task<RoundAnswer> StepAsync(RoundRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var unable = new RoundAnswer(EventualOutcome.Unable, 0, 0, IsComplete: false);
-        return _commits.RunAsync<RoundAnswer>(new(0, batch => Step(batch, request), _ => unable), _ => unable);
+        return _commits.RunAsync<RoundAnswer>(
+            new(0, batch => Step(batch, request), exception => Unable(exception.Message)) { GivesRoomBack = true },
+            refusal => Unable(refusal.Reason)
+        );
+
+        static RoundAnswer Unable(string detail) =>
+            new(EventualOutcome.Unable, 0, 0, IsComplete: false) { Detail = detail };
+    }
+
+    /// <summary>
+    /// Drops the values of keys that have expired (<see cref="ReplicaBatch.Shed"/>). A round would forget them, but it
+    /// needs all replicas, and room for what each of them lacks. Their space returns with the next checkpoint or merge.
+    /// </summary>
+    /// <param name="age">Values that have expired less long ago stay.</param>
+    /// <param name="inRuns">
+    /// Whether to take those in runs too. Their tombstones need memory, so that ends when it is full.
+    /// </param>
+    /// <returns>The bytes that the states have lost.</returns>
+    internal Task<long> ShedExpiredAsync(TimeSpan age, bool inRuns)
+    {
+        var (walk, bytes, isOver) = (new DeadKeyWalk(inRuns), 0L, false);
+        return _commits.RunAsync<long>(
+            new(0, Shed, _ => bytes) { GivesRoomBack = true, IsUnfinished = _ => !isOver },
+            _ => 0
+        );
+
+        long Shed(ReplicaBatch batch)
+        {
+            isOver =
+                _isSealed
+                || CrdtReading.IsCrdt(Options.Policy) // the tombstone of a data type needs its content
+                || WriteRefusal.CheckWrite(_clock) is not null
+                || (inRuns && Options.Memory.Level >= MemoryLevel.Full)
+                || walk.Step(batch, _clock.Now().Add(-age), (key, dead) => bytes += batch.Shed(key, dead));
+            return bytes;
+        }
     }
 
     /// <summary>
@@ -426,7 +466,10 @@ public sealed partial class EventualReplica
                     return true;
                 },
                 _ => false
-            ),
+            )
+            {
+                GivesRoomBack = true, // a round compares, and a comparison may change the standing
+            },
             _ => false
         );
 
@@ -559,7 +602,7 @@ public sealed partial class EventualReplica
     private MergeAnswer Merge(
         ReplicaBatch batch,
         MergeRequest request,
-        (ReadOnlyMemory<byte> Key, DottedSet State)[] items
+        Queue<(ReadOnlyMemory<byte> Key, DottedSet State)> items
     )
     {
         var standing = batch.Standing;
@@ -572,10 +615,12 @@ public sealed partial class EventualReplica
             return Answer(EventualOutcome.Unable, LayerStack.DamagedDetail);
         if (request.Epoch < standing.Floor && !EventualFaults.IgnoreEpoch)
             return Answer(EventualOutcome.OldEpoch, $"states of epoch {request.Epoch} are not taken any more");
-        foreach (var (key, state) in items)
+        while (items.TryDequeue(out var item))
         {
-            if (MergeOne(batch, key, state) is { } problem)
+            if (MergeOne(batch, item.Key, item.State) is { } problem)
                 return Answer(EventualOutcome.Unable, problem);
+            if (items.Count > 0 && batch.IsFull)
+                return Unfinished;
         }
 
         foreach (var made in request.Requests.Where(made => FindRequest(batch, made.Stamp.Key)?.Dot != made.Dot))
@@ -638,6 +683,8 @@ public sealed partial class EventualReplica
         var outcome = Check(standing, request.Replica, request.Configuration);
         if (outcome == EventualOutcome.Done && !standing.IsJoined)
             outcome = EventualOutcome.Joining;
+        if (outcome == EventualOutcome.Done && _isSealed)
+            outcome = EventualOutcome.Unable;
         if (
             outcome == EventualOutcome.Done
             && request.Step != RoundStep.Begin
@@ -651,7 +698,7 @@ public sealed partial class EventualReplica
         {
             case RoundStep.Begin:
                 if (_round != request.Round)
-                    (_round, _roundMark) = (request.Round, new Lsn(batch.Next.Value - 1));
+                    (_round, _roundMark, _forgetting) = (request.Round, new(batch.Next.Value - 1), new(inRuns: true));
                 return new(outcome, batch.Standing.Epoch, 0, IsComplete: true) { Mark = _roundMark };
             case RoundStep.Enter:
                 batch.Change(batch.Standing with { Epoch = Math.Max(standing.Epoch, request.Epoch) });
@@ -666,16 +713,27 @@ public sealed partial class EventualReplica
 
     private RoundAnswer Forget(ReplicaBatch batch, RoundRequest request)
     {
-        var dead = batch.Store.FindDead(
-            request.NotAfter,
-            (key, stored) => stored.Lsn <= _roundMark && !batch.Changes(key),
-            MaxForgotten + 1
-        );
-        var complete = dead.Count <= MaxForgotten;
-        if (!complete)
-            dead.RemoveAt(MaxForgotten);
-        batch.Forget(dead);
-        return new(EventualOutcome.Done, batch.Standing.Epoch, dead.Count, complete);
+        List<ReadOnlyMemory<byte>> dead = [];
+        var isComplete = _forgetting.Step(batch, request.NotAfter, (key, stored) =>
+        {
+            if (stored.Lsn <= _roundMark)
+                dead.Add(key);
+        });
+        batch.Forget(dead, HasRoom);
+        return new(EventualOutcome.Done, batch.Standing.Epoch, dead.Count, isComplete);
+    }
+
+    private bool HasRoom(int recordBytes)
+    {
+        try
+        {
+            _log.EnsureRoom(recordBytes);
+            return true;
+        }
+        catch (Exception exception) when (exception is DiskFullException or WalBrokenException)
+        {
+            return false;
+        }
     }
 
     private static LocalWrite Failed(Failure failure) =>

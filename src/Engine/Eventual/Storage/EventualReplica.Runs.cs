@@ -74,23 +74,43 @@ public sealed partial class EventualReplica : IRunOwner
         return ChangeAsync(standing => standing);
     }
 
-    /// <summary>
-    /// All states that can still be read, and for each damaged place its leaf without a state. Blocks.
-    /// </summary>
-    internal IEnumerable<(int Leaf, KeyState? State)> ReadAround()
-    {
-        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
-        {
-            var (keys, areAll) = _store.ReadableKeys(leaf);
-            foreach (var key in keys)
-            {
-                areAll &= _store.TryFind(key, out var stored);
-                if (stored is not null)
-                    yield return (leaf, new(key, stored.Encoded));
-            }
+    /// <inheritdoc cref="EventualStore.ReadAround"/>
+    internal IEnumerable<(int Leaf, KeyState? State)> ReadAround() =>
+        _store
+            .ReadAround()
+            .Select(found =>
+                (found.Leaf, found.State is var (key, stored) ? new KeyState(key, stored.Encoded) : default(KeyState?))
+            );
 
-            if (!areAll)
-                yield return (leaf, null);
+    /// <summary>
+    /// Goes on without the states in damaged blocks. It takes no writes meanwhile, and then needs a repair, because
+    /// another replica may still read them. The next checkpoint makes that durable.
+    /// </summary>
+    /// <param name="progress">Called for each key. It may throw.</param>
+    /// <param name="keepDamaged">Keeps the damaged files for the operator.</param>
+    /// <returns>False if it must be tried again.</returns>
+    /// <exception cref="DiskFullException">The other states do not fit on the disk a second time.</exception>
+    internal async Task<bool> TryGiveUpDamageAsync(Action progress, Action keepDamaged)
+    {
+        _runFiles!.EnsureRoom(_store.Stack!.Layers.Runs.Sum(run => run.Bytes));
+        try
+        {
+            // It is marked twice, because a comparison of the old tree may end the first mark.
+            return await SealAsync(isSealed: true)
+                && await MarkForRepairAsync()
+                && await Options.Runs!.Walks.RunAsync(Rewrite)
+                && await MarkForRepairAsync();
+        }
+        finally
+        {
+            await SealAsync(isSealed: false);
+        }
+
+        bool Rewrite()
+        {
+            ((IRunOwner)this).Freeze();
+            FlushFrozen();
+            return _store.TryRewrite(progress, keepDamaged);
         }
     }
 

@@ -103,6 +103,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <exception cref="WalCorruptionException">
     /// A file is damaged: the replica must not be used. Another one, of a new incarnation, has to replace it.
     /// </exception>
+    /// <exception cref="UnknownFormatException">A newer program has written to it. Nothing may replace it.</exception>
     /// <exception cref="DiskFullException">There is no room to create or mend it; nothing is lost.</exception>
     /// <exception cref="WalIOException">A file cannot be read or written.</exception>
     public static EventualReplica Open(
@@ -120,14 +121,20 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         try
         {
             replica = new EventualReplica(options, clock, schedule, log, files);
+
+            // A checkpoint that cannot be read names no runs. They must stay, also if the opening fails.
+            var allFiles = replica._runFiles?.Hold(runs: null);
             options.Runs?.Add(replica);
             replica.Recover();
+            allFiles?.Dispose();
             return replica;
         }
-        catch
+        catch (Exception exception)
         {
             replica?.Dispose();
             log.Dispose();
+            if (exception is InvalidDataException unknown)
+                throw new UnknownFormatException(options.Directory, unknown);
             throw;
         }
     }
@@ -165,7 +172,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
 
     /// <summary>Whether a round would forget a key: one that was deleted or expired before a timestamp.</summary>
     public bool HasForgettable(Interfaces.Keys.Timestamp notAfter) =>
-        _store.FindDead(notAfter, (_, _) => true, limit: 1) is not [];
+        _store.Dead(notAfter, after: null, inRuns: true).Any(pair => !pair.Value.IsForgotten);
 
     /// <summary>Ends the results of requests whose time is over. Without it only a write with a key does.</summary>
     public void ExpireRequests()
@@ -471,12 +478,14 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         // A damaged block must not cost all other keys. The tree is inexact then, and the replica is replaced anyway.
         _store.TryFind(key, out var before);
         lock (_gate)
-            _store.Set(key, before, state, lsn);
+            _store.Set(key, before?.Summary, state, lsn);
     }
 
     private void Replay(in WalRecord record)
     {
         var reader = new PayloadReader(record.Payload, "record of an eventual replica");
+        if (record.Flags != 0)
+            throw reader.Bad($"record {record.Lsn} has unknown flags {record.Flags}");
         switch (record.Type)
         {
             case EventualRecordType.Standing:
@@ -497,10 +506,12 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             case EventualRecordType.Dismiss:
                 lock (_gate)
                     _conflicts.Dismiss(record.Lsn, reader.Sized(), reader.Dot());
+                reader.End();
                 break;
             case EventualRecordType.Forget:
                 for (var left = reader.Count(leastBytesEach: 1); left > 0; left--)
                     Replay(reader.Sized().ToArray(), state: null, record.Lsn);
+                reader.End();
                 break;
             default:
                 throw new InvalidDataException(

@@ -50,69 +50,153 @@ internal sealed partial class EventualStore
         return hash == 0;
     }
 
-    /// <summary>Returns up to so many keys that were deleted or expired by a timestamp, and meet a condition.</summary>
-    public List<ReadOnlyMemory<byte>> FindDead(
-        Timestamp notAfter,
-        Func<ReadOnlyMemory<byte>, StoredKey, bool> isWanted,
-        int limit
-    )
+    /// <summary>
+    /// The keys that were deleted or expired by a timestamp, in <see cref="Order"/>. It reads one state at a time, and
+    /// past the cache. A key of which only an outdated version is dead may come as <see cref="StoredKey.Forgotten"/>,
+    /// so that the caller can end a long search anywhere.
+    /// </summary>
+    /// <param name="notAfter">The timestamp.</param>
+    /// <param name="after">The walk begins behind this key; null for the first.</param>
+    /// <param name="inRuns">False for only the keys whose states are in memory.</param>
+    public IEnumerable<KeyedState> Dead(Timestamp notAfter, ReadOnlyMemory<byte>? after, bool inRuns)
     {
-        List<ReadOnlyMemory<byte>> dead;
+        StateTable table;
+        StateTable? frozen;
         StoreView? view;
         lock (gate)
         {
-            var frozen = _frozen?.Mortal.Where(pair => Table.Find(pair.Key) is null) ?? [];
-            dead =
-            [
-                .. Table
-                    .Mortal.Concat(frozen)
-                    .Where(pair => IsDead(pair.Key, pair.Value))
-                    .Select(pair => pair.Key)
-                    .Take(limit),
-            ];
-            view = OpenRuns();
+            if (Mortal == 0)
+                yield break;
+            (table, frozen, view) = (Table, _frozen, inRuns ? OpenRuns() : null);
         }
 
+        var first = after is { } start ? StateTable.LeafOf(start) : 0;
         using (view)
-            return view is null
-                ? dead
-                : [.. dead.Union(InRuns(view).Where(key => IsDead(key, Find(key))), KeyComparer.Instance).Take(limit)];
-
-        bool IsDead(ReadOnlyMemory<byte> key, StoredKey? stored) =>
-            stored is not null && Passes(stored.DeadFrom) && isWanted(key, stored);
+        {
+            foreach (var pair in Overlay(InTables(), view is null ? null : InRuns(view), Order))
+                yield return pair;
+        }
 
         bool Passes(Timestamp deadFrom) => deadFrom != Timestamp.Max && deadFrom <= notAfter;
 
-        IEnumerable<ReadOnlyMemory<byte>> InRuns(StoreView runs)
+        IEnumerable<KeyedState> InTables()
         {
-            var cursor = runs.NewCursor(ReadMode.PastCache, part => Passes(part.FirstExpiry));
-            for (cursor.Seek([], Timestamp.Max); cursor.IsValid; cursor.SkipTo(cursor.Key.Span, Timestamp.Zero))
+            for (var leaf = first; leaf < MerkleTree.Leaves; leaf++)
             {
-                if (!cursor.Head.ExpiresAt.IsZero && Passes(cursor.Head.ExpiresAt))
-                    yield return StateRows.UserKeyOf(cursor.Key.Span);
+                List<KeyedState> dead;
+                lock (gate)
+                {
+                    while (leaf < MerkleTree.Leaves - 1 && !table.HasKeysIn(leaf) && frozen?.HasKeysIn(leaf) != true)
+                        leaf++;
+                    var from = leaf == first ? after : null;
+                    dead =
+                    [
+                        .. Overlay(table.Leaf(leaf, from), frozen?.Leaf(leaf, from))
+                            .Where(pair => Passes(pair.Value.DeadFrom)),
+                    ];
+                }
+
+                foreach (var pair in dead)
+                    yield return pair;
+            }
+        }
+
+        IEnumerable<KeyedState> InRuns(StoreView runs)
+        {
+            // The first cursor skips blocks without a dead state, and one of those may have a key's newest version.
+            var cursor = runs.NewCursor(ReadMode.PastCache, part => Passes(part.FirstExpiry));
+            var newest = runs.NewCursor(ReadMode.PastCache);
+            cursor.Seek(
+                StateRows.KeyOf(first, after.GetValueOrDefault().Span),
+                after is null ? Timestamp.Max : Timestamp.Zero
+            );
+            for (; cursor.IsValid; cursor.SkipTo(cursor.Key.Span, Timestamp.Zero))
+            {
+                if (cursor.Head.ExpiresAt.IsZero || !Passes(cursor.Head.ExpiresAt))
+                    continue;
+                var key = StateRows.UserKeyOf(cursor.Key.Span);
+                bool isPresent;
+                lock (gate)
+                    isPresent = (table.Find(key) ?? frozen?.Find(key)) is null;
+                if (isPresent)
+                {
+                    newest.Seek(cursor.Key.Span, Timestamp.Max);
+                    isPresent = newest.Timestamp == cursor.Timestamp;
+                }
+
+                yield return new(key, isPresent ? StateRows.Read(cursor.Read())! : StoredKey.Forgotten);
             }
         }
     }
 
     /// <summary>Writes the frozen table to a run, and frees it. One call at a time.</summary>
+    /// <exception cref="DiskFullException">The run does not fit. The table takes changes again.</exception>
     public void FlushFrozen()
     {
         if (_frozen is not { } frozen)
             return;
-        Stack!.Layers.Directory.EnsureRoom(frozen.AllocatedBytes);
-        using var writer = new RunWriter(Stack.Layers.Directory);
-        var (flush, buffer) = (Stack.Threshold.Next, new PayloadWriter());
+        try
+        {
+            Flush(frozen);
+        }
+        catch (DiskFullException)
+        {
+            lock (gate)
+                Thaw(frozen);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// All states that can still be read, in <see cref="Order"/>, and for each damaged place its leaf without a state.
+    /// A key is left out if a damaged block may have a newer state of it.
+    /// </summary>
+    public IEnumerable<(int Leaf, KeyedState? State)> ReadAround()
+    {
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
         {
-            foreach (var (key, stored) in frozen.Leaf(leaf, after: null))
-                StateRows.Write(writer, StateRows.KeyOf(leaf, key.Span), flush, stored, buffer);
+            var (keys, areAll) = ReadableKeys(leaf);
+            foreach (var key in keys)
+            {
+                areAll &= TryFind(key, out var stored);
+                if (stored is not null)
+                    yield return (leaf, new(key, stored));
+            }
+
+            if (!areAll)
+                yield return (leaf, null);
+        }
+    }
+
+    /// <summary>
+    /// Replaces all runs by one with the states that can be read, and counts those anew. The tables must be empty, and
+    /// stay so meanwhile.
+    /// </summary>
+    /// <param name="progress">Called for each key. It may throw.</param>
+    /// <param name="keepDamaged">Called before the old runs go, when all their damage is known.</param>
+    /// <returns>False if a merge came between. Nothing has changed then.</returns>
+    public bool TryRewrite(Action progress, Action keepDamaged)
+    {
+        using var old = OpenRuns()!;
+        using var writer = new RunWriter(old.Layers.Directory);
+        var (totals, buffer) = (new EventualStore(gate), new PayloadWriter());
+        foreach (var (leaf, state) in ReadAround())
+        {
+            progress();
+            if (state is not var (key, stored))
+                continue;
+            StateRows.Write(writer, StateRows.KeyOf(leaf, key.Span), old.Threshold, stored, buffer);
+            totals.Count(key, stored.Summary, 1);
         }
 
         var run = SortedRun.Of(writer.EndRun());
+        keepDamaged();
         lock (gate)
         {
-            Stack.Add([], run, flush);
-            _frozen = null;
+            if (!Stack!.TryReplace(old.Layers, run))
+                return false;
+            TakeTotals(totals);
+            return true;
         }
     }
 
@@ -131,8 +215,34 @@ internal sealed partial class EventualStore
         }
     }
 
-    /// <summary>Returns the keys of a leaf in all blocks that are sound.</summary>
-    public (List<ReadOnlyMemory<byte>> Keys, bool AreAll) ReadableKeys(int leaf)
+    /// <summary>Null without runs.</summary>
+    public StoreView? OpenRuns()
+    {
+        lock (gate)
+            return Stack is null ? null : new(Stack.Layers, table: null, Stack.Threshold);
+    }
+
+    private void Flush(StateTable frozen)
+    {
+        Stack!.Layers.Directory.EnsureRoom(frozen.AllocatedBytes);
+        using var writer = new RunWriter(Stack.Layers.Directory);
+        var (flush, buffer) = (Stack.Threshold.Next, new PayloadWriter());
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+        {
+            foreach (var (key, stored) in frozen.Leaf(leaf, after: null))
+                StateRows.Write(writer, StateRows.KeyOf(leaf, key.Span), flush, stored, buffer);
+        }
+
+        var run = SortedRun.Of(writer.EndRun());
+        lock (gate)
+        {
+            Stack.Add([], run, flush);
+            _frozen = null;
+        }
+    }
+
+    /// <summary>Returns the keys of a leaf in all blocks that are sound, in order.</summary>
+    private (List<ReadOnlyMemory<byte>> Keys, bool AreAll) ReadableKeys(int leaf)
     {
         List<ReadOnlyMemory<byte>> keys;
         lock (gate)
@@ -152,14 +262,7 @@ internal sealed partial class EventualStore
                 keys.Add(StateRows.UserKeyOf(cursor.Key.Span));
         }
 
-        return ([.. keys.Distinct(KeyComparer.Instance)], areAll);
-    }
-
-    /// <summary>Null without runs.</summary>
-    public StoreView? OpenRuns()
-    {
-        lock (gate)
-            return Stack is null ? null : new(Stack.Layers, table: null, Stack.Threshold);
+        return ([.. keys.Distinct(KeyComparer.Instance).Order(KeyComparer.Instance)], areAll);
     }
 
     private StoredKey? FindInTables(ReadOnlyMemory<byte> key) => Table.Find(key) ?? _frozen?.Find(key);
@@ -200,7 +303,14 @@ internal sealed partial class EventualStore
     }
 
     /// <summary>Merges two sorted sequences. Of equal keys the upper one stays.</summary>
-    private static IEnumerable<KeyedState> Overlay(IEnumerable<KeyedState> upper, IEnumerable<KeyedState>? lower)
+    private static IEnumerable<KeyedState> Overlay(IEnumerable<KeyedState> upper, IEnumerable<KeyedState>? lower) =>
+        Overlay(upper, lower, KeyComparer.Instance);
+
+    private static IEnumerable<KeyedState> Overlay(
+        IEnumerable<KeyedState> upper,
+        IEnumerable<KeyedState>? lower,
+        IComparer<ReadOnlyMemory<byte>> comparer
+    )
     {
         using var below = (lower ?? []).GetEnumerator();
         var hasBelow = below.MoveNext();
@@ -208,7 +318,7 @@ internal sealed partial class EventualStore
         {
             for (
                 ;
-                hasBelow && KeyComparer.Instance.Compare(below.Current.Key, pair.Key) is <= 0 and var order;
+                hasBelow && comparer.Compare(below.Current.Key, pair.Key) is <= 0 and var order;
                 hasBelow = below.MoveNext()
             )
             {

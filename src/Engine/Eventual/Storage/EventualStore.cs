@@ -50,17 +50,17 @@ internal sealed partial class EventualStore(Lock gate)
     /// <param name="before">Its present state, which the caller has read outside the gate.</param>
     /// <param name="encoded">The new state; null for none.</param>
     /// <param name="lsn">The record that brings it.</param>
-    public void Set(ReadOnlyMemory<byte> key, StoredKey? before, byte[]? encoded, Lsn lsn)
+    public void Set(ReadOnlyMemory<byte> key, KeySummary? before, byte[]? encoded, Lsn lsn)
     {
         var stored =
             encoded is not null && DottedSetCodec.Decode(encoded) is var set
                 ? new StoredKey(encoded, HashOf(key, set), lsn, DeadFrom(set), set.Siblings.Count)
                 : null;
         Table.Set(key, stored ?? (Stack is null ? null : StoredKey.Forgotten));
-        if (before is not null)
-            Count(key, before, -1);
+        if (before is { } old)
+            Count(key, old, -1);
         if (stored is not null)
-            Count(key, stored, 1);
+            Count(key, stored.Summary, 1);
     }
 
     /// <summary>Sets the table aside for <see cref="FlushFrozen"/>, unless another one still waits for that.</summary>
@@ -106,12 +106,34 @@ internal sealed partial class EventualStore(Lock gate)
                     : sibling.ExpiresAt
             ));
 
-    private void Count(ReadOnlyMemory<byte> key, StoredKey stored, int sign)
+    private void Count(ReadOnlyMemory<byte> key, KeySummary state, int sign)
     {
-        Tree.Toggle(StateTable.LeafOf(key), stored.Hash);
+        Tree.Toggle(StateTable.LeafOf(key), state.Hash);
         Keys += sign;
-        Mortal += stored.DeadFrom != Timestamp.Max ? sign : 0;
-        Bytes += sign * (key.Length + stored.Encoded.Length);
-        Conflicted += stored.Siblings > 1 ? sign : 0;
+        Mortal += state.IsMortal ? sign : 0;
+        Bytes += sign * (key.Length + state.Bytes);
+        Conflicted += state.IsConflicted ? sign : 0;
+    }
+
+    private void TakeTotals(EventualStore from)
+    {
+        const int Level = MerkleTree.Levels - 1;
+        (Keys, Bytes, Conflicted, Mortal) = (from.Keys, from.Bytes, from.Conflicted, from.Mortal);
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+            Tree.Toggle(leaf, Tree.HashOf(Level, leaf) ^ from.Tree.HashOf(Level, leaf));
+    }
+
+    /// <summary>
+    /// Makes the frozen table the active one again. A table that does not fit on the disk can only shrink there.
+    /// </summary>
+    private void Thaw(StateTable frozen)
+    {
+        for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
+        {
+            foreach (var (key, stored) in Table.Leaf(leaf, after: null))
+                frozen.Set(key, stored);
+        }
+
+        (Table, _frozen) = (frozen, null);
     }
 }

@@ -6,8 +6,14 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>What one flush adds to a log and its state.</summary>
 internal interface IRecordBatch : IDisposable
 {
+    /// <summary>Bytes of records after which a batch is full.</summary>
+    const int FullBytes = 16 << 20;
+
     /// <summary>The records; may be empty.</summary>
     WalBatch Records { get; }
+
+    /// <summary>Whether further work should wait for the next batch.</summary>
+    bool IsFull => Records.Bytes.Length >= FullBytes;
 }
 
 /// <summary>
@@ -20,9 +26,6 @@ internal interface IRecordBatch : IDisposable
 internal sealed class GroupCommit<TBatch>
     where TBatch : class, IRecordBatch
 {
-    /// <summary>Bytes of records after which a batch is full.</summary>
-    private const int FullBytes = 16 << 20;
-
     private readonly WriteAheadLog _log;
     private readonly GroupCommitOptions _bounds;
     private readonly Action<Action> _schedule;
@@ -152,10 +155,25 @@ internal sealed class GroupCommit<TBatch>
         var failure = TryCommit(taken);
         foreach (var operation in taken)
         {
-            if (failure is null)
-                operation.Complete();
-            else
+            if (failure is not null)
                 operation.Fail(failure);
+            else if (!operation.HasMore)
+                operation.Complete();
+            else if (!TryContinue(operation))
+                operation.Fail(new ObjectDisposedException(nameof(GroupCommit<TBatch>)));
+        }
+    }
+
+    /// <summary>Its next step comes after those that wait.</summary>
+    private bool TryContinue(LogOperation<TBatch> operation)
+    {
+        lock (_gate)
+        {
+            if (_closed)
+                return false;
+            _queue.Enqueue(operation);
+            _queuedBytes += operation.Bytes;
+            return true;
         }
     }
 
@@ -170,7 +188,7 @@ internal sealed class GroupCommit<TBatch>
             try
             {
                 // An operation is taken before the batch begins, so that the queue gets shorter whatever fails.
-                while (batch?.Records.Bytes.Length is null or < FullBytes && TryDequeue() is { } operation)
+                while (batch is not { IsFull: true } && TryDequeue(taken) is { } operation)
                 {
                     taken.Add(operation);
                     batch ??= _begin();
@@ -183,7 +201,7 @@ internal sealed class GroupCommit<TBatch>
                 return exception; // nothing was written
             }
 
-            return batch is null ? null : TryAppendAndShow(batch);
+            return batch is null ? null : TryAppendAndShow(batch, taken);
         }
         finally
         {
@@ -191,12 +209,21 @@ internal sealed class GroupCommit<TBatch>
         }
     }
 
-    private LogOperation<TBatch>? TryDequeue()
+    /// <summary>On a full disk a write must not take down with it an operation that gives room back.</summary>
+    private LogOperation<TBatch>? TryDequeue(List<LogOperation<TBatch>> taken)
     {
         lock (_gate)
         {
-            if (!_queue.TryDequeue(out var operation))
+            if (
+                !_queue.TryPeek(out var operation)
+                || (
+                    taken is [var first, ..]
+                    && first.GivesRoomBack != operation.GivesRoomBack
+                    && _log.Status == WalStatus.DiskFull
+                )
+            )
                 return null;
+            _queue.Dequeue();
             _queuedBytes -= operation.Bytes;
             return operation;
         }
@@ -227,12 +254,12 @@ internal sealed class GroupCommit<TBatch>
     /// <returns>
     /// Why the batch is not durable and visible; null when it is. Unless the disk was full, the log is broken for good.
     /// </returns>
-    private Exception? TryAppendAndShow(TBatch batch)
+    private Exception? TryAppendAndShow(TBatch batch, List<LogOperation<TBatch>> taken)
     {
         try
         {
             if (!batch.Records.IsEmpty)
-                _log.Append(batch.Records);
+                Append(batch.Records, mayUseReserve: taken is [_, ..] && taken.TrueForAll(each => each.GivesRoomBack));
             _show(batch);
             return null;
         }
@@ -246,6 +273,15 @@ internal sealed class GroupCommit<TBatch>
             _ = Close(); // waiting operations must not be evaluated on a part of this batch
             return new WalBrokenException(OutOfMemory.Reason, exception);
         }
+    }
+
+    private void Append(WalBatch records, bool mayUseReserve)
+    {
+        if (mayUseReserve)
+            _log.EnsureRoomFromReserve(records.Bytes.Length);
+        else if (_log.Status == WalStatus.DiskFull)
+            _log.EnsureRoom(records.Bytes.Length); // what is left of the active segment may belong to the reserve
+        _log.Append(records);
     }
 }
 

@@ -7,6 +7,14 @@ internal abstract class LogOperation<TBatch>(int bytes)
     /// <summary>Estimated bytes that it adds to the log.</summary>
     public int Bytes => bytes;
 
+    /// <summary>
+    /// Whether space returns only through such operations. They are small, and may use the log's reserve.
+    /// </summary>
+    public bool GivesRoomBack { get; init; }
+
+    /// <summary>Whether its last evaluation has left work for another batch.</summary>
+    public abstract bool HasMore { get; }
+
     /// <summary>Evaluates it on the state that earlier operations leave.</summary>
     public abstract void Evaluate(TBatch batch);
 
@@ -32,6 +40,11 @@ internal sealed class LogOperation<TBatch, T>(int bytes, Func<TBatch, T> evaluat
     private T _answer = default!;
 
     public Task<T> Task => _done.Task;
+
+    /// <summary>Whether an evaluation with this answer was only a step; null if there is only one.</summary>
+    public Func<T, bool>? IsUnfinished { get; init; }
+
+    public override bool HasMore => IsUnfinished?.Invoke(_answer) ?? false;
 
     public override void Evaluate(TBatch batch) => _answer = evaluate(batch);
 

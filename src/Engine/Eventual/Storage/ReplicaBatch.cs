@@ -9,21 +9,27 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>
 /// What one flush adds to an eventual replica. Operations are evaluated one after the other, on the durable state and
 /// what the batch has added to it. Nothing of the batch is visible before all of it is durable, so a failed flush
-/// leaves nothing to take back.
+/// leaves nothing to take back. With runs each state that it reads is a new allocation, so it keeps only summaries.
 /// </summary>
 internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing, Lsn last, Func<Timestamp> now)
     : IRecordBatch
 {
+    /// <summary>A batch takes no more work when it has read so much. The next one should not wait long.</summary>
+    private const int MaxReadBytes = 4 << 20;
+
     private readonly Dictionary<ReadOnlyMemory<byte>, (byte[]? State, Lsn Lsn)> _changed = new(KeyComparer.Instance);
     private readonly List<(Lsn Lsn, byte[] Encoded)> _conflicts = [];
     private readonly List<(RequestResult Result, Timestamp Logged)> _requests = [];
     private readonly Dictionary<string, RequestResult> _requestsByKey = new(StringComparer.Ordinal);
     private readonly List<(Lsn Lsn, ReadOnlyMemory<byte> Key, Dot Winner)> _dismissed = [];
-    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey?> _before = new(KeyComparer.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, KeySummary?> _before = new(KeyComparer.Instance);
     private Timestamp _lastLogged;
+    private long _readBytes;
 
     /// <summary>The records.</summary>
     public WalBatch Records { get; } = new();
+
+    public bool IsFull => _readBytes >= MaxReadBytes || Records.Bytes.Length >= IRecordBatch.FullBytes;
 
     /// <summary>The standing after the batch.</summary>
     public ReplicaStanding Standing { get; private set; } = standing;
@@ -37,7 +43,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     /// <summary>The state of a key.</summary>
     public DottedSet Current(ReadOnlyMemory<byte> key)
     {
-        var state = _changed.TryGetValue(key, out var changed) ? changed.State : Before(key)?.Encoded;
+        var state = _changed.TryGetValue(key, out var changed) ? changed.State : Read(key)?.Encoded;
         return state is null ? DottedSet.Empty : DottedSetCodec.Decode(state);
     }
 
@@ -51,7 +57,8 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         var state = DottedSetCodec.Encode(set);
         if (state.Length + key.Length + Mvcc.Varint.MaxBytes > WalRecordCodec.MaxPayloadBytes)
             return false;
-        Before(key);
+        if (!_before.ContainsKey(key))
+            Read(key);
         var payload = new PayloadWriter();
         payload.Sized(key.Span);
         payload.Bytes(state);
@@ -93,21 +100,53 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         Standing = to;
     }
 
-    public void Forget(IReadOnlyList<ReadOnlyMemory<byte>> keys)
+    /// <summary>Notes the durable state of a key now, because applying must not wait for the disk.</summary>
+    public void NoteRead(ReadOnlyMemory<byte> key, StoredKey? stored)
     {
+        _before[key] = stored?.Summary;
+        _readBytes += store.Stack is null ? 0 : stored?.Encoded.Length ?? 0;
+    }
+
+    /// <summary>Removes keys that were <see cref="NoteRead">read</see>.</summary>
+    /// <param name="keys">The keys.</param>
+    /// <param name="hasRoom">
+    /// Whether the log has room for a batch of so many bytes. If not, the keys go without a record. A crash before the
+    /// next checkpoint then brings them back, as at a replica that the round has not reached.
+    /// </param>
+    public void Forget(IReadOnlyList<ReadOnlyMemory<byte>> keys, Func<int, bool> hasRoom)
+    {
+        const int MaxFrameBytes = 64;
         if (keys.Count == 0)
             return;
         var payload = new PayloadWriter();
         payload.Varint((ulong)keys.Count);
         foreach (var key in keys)
-        {
-            Before(key);
             payload.Sized(key.Span);
-        }
-
-        var lsn = Add(EventualRecordType.Forget, payload.Written);
+        if (hasRoom(Records.Bytes.Length + payload.Length + MaxFrameBytes))
+            Add(EventualRecordType.Forget, payload.Written);
         foreach (var key in keys)
-            _changed[key] = (null, lsn);
+            _changed[key] = (null, Lsn.Zero);
+    }
+
+    /// <summary>
+    /// Turns the expired values of a dead key that was <see cref="NoteRead">read</see> into tombstones, if that halves
+    /// its size. Dots and context stay, and with them the hash. No read, merge or comparison has another result then,
+    /// so this needs neither a record nor the other replicas.
+    /// </summary>
+    /// <returns>The bytes that the state has lost.</returns>
+    public int Shed(ReadOnlyMemory<byte> key, StoredKey dead)
+    {
+        var set = DottedSetCodec.Decode(dead.Encoded);
+        if (set.StoredBytes * 2 < key.Length + dead.Encoded.Length)
+            return 0;
+        var state = DottedSetCodec.Encode(
+            DottedSet.Of(
+                set.Context,
+                [.. set.Siblings.Select(each => new Sibling(each.Dot, each.Timestamp, true, Timestamp.Zero, default))]
+            )
+        );
+        _changed[key] = (state, dead.Lsn);
+        return dead.Encoded.Length - state.Length;
     }
 
     /// <summary>Makes it visible. The caller holds the replica's gate.</summary>
@@ -126,9 +165,12 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
 
     public void Dispose() => Records.Dispose();
 
-    /// <summary>Reads the durable state of a key now, because applying must not wait for the disk.</summary>
-    private StoredKey? Before(ReadOnlyMemory<byte> key) =>
-        _before.TryGetValue(key, out var stored) ? stored : _before[key] = store.Find(key);
+    private StoredKey? Read(ReadOnlyMemory<byte> key)
+    {
+        var stored = store.Find(key);
+        NoteRead(key, stored);
+        return stored;
+    }
 
     private Lsn Add(byte type, ReadOnlySpan<byte> payload)
     {

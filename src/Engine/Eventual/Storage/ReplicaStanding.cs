@@ -55,7 +55,7 @@ public readonly record struct ReplicaStanding(
     {
         var reader = new PayloadReader(bytes, "standing of a replica");
         reader.Version(Format);
-        var flags = reader.Byte();
+        var flags = reader.Flags(JoinedFlag | RepairFlag);
         var standing = new ReplicaStanding(
             reader.Int64(),
             reader.Int64(),

@@ -1,6 +1,5 @@
 using System.IO.Hashing;
 using GrainDb.Engine.Records;
-using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Eventual;
 
@@ -11,13 +10,9 @@ internal sealed class StateTable
         ReadOnlyMemory<byte>,
         StoredKey
     >?[MerkleTree.Leaves];
-    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey> _mortal = new(KeyComparer.Instance);
 
     /// <summary>About the memory that it takes.</summary>
     public long AllocatedBytes { get; private set; }
-
-    /// <summary>Keys that are deleted or will expire.</summary>
-    public IReadOnlyDictionary<ReadOnlyMemory<byte>, StoredKey> Mortal => _mortal;
 
     public static int LeafOf(ReadOnlyMemory<byte> key) => MerkleTree.LeafOf(XxHash3.HashToUInt64(key.Span));
 
@@ -29,10 +24,7 @@ internal sealed class StateTable
     {
         ref var leaf = ref _leaves[LeafOf(key)];
         if (leaf is not null && leaf.Remove(key, out var old))
-        {
-            _mortal.Remove(key);
             AllocatedBytes -= BytesOf(key, old);
-        }
 
         if (stored is null)
         {
@@ -41,8 +33,6 @@ internal sealed class StateTable
         }
 
         (leaf ??= new(KeyComparer.Instance)).Add(key, stored);
-        if (stored.DeadFrom != Timestamp.Max)
-            _mortal.Add(key, stored);
         AllocatedBytes += BytesOf(key, stored);
     }
 
@@ -51,6 +41,8 @@ internal sealed class StateTable
         _leaves[index] is not { } leaf ? []
         : after is { } start ? leaf.SkipWhile(pair => pair.Key.Span.SequenceCompareTo(start.Span) <= 0)
         : leaf;
+
+    public bool HasKeysIn(int leaf) => _leaves[leaf] is not null;
 
     private static int BytesOf(ReadOnlyMemory<byte> key, StoredKey stored) =>
         key.Length + stored.Encoded.Length + EventualReplicaFigures.OverheadPerKey;

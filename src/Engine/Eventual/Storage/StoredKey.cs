@@ -17,4 +17,6 @@ internal sealed record StoredKey(byte[] Encoded, ulong Hash, Lsn Lsn, Timestamp 
     public static readonly StoredKey Forgotten = new([], 0, Lsn.Zero, Timestamp.Max, 0);
 
     public bool IsForgotten => ReferenceEquals(this, Forgotten);
+
+    public KeySummary Summary => new(Hash, Encoded.Length, DeadFrom != Timestamp.Max, Siblings > 1);
 }

@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 /// <summary>
 /// Previews and begins recoveries. It replaces all ranges in one write of the catalog. From there on
 /// <see cref="SuccessorFilling"/>, the moves and <see cref="ReplacedReplicas"/> do the rest, whatever becomes of this
-/// node.
+/// node. The same write lists the damaged replicas of eventual partitions, on which their nodes then act.
 /// </summary>
 internal sealed class RangeRecovery(
     INodes nodes,
@@ -49,9 +49,10 @@ internal sealed class RangeRecovery(
     {
         var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
         var stranded = await FindStrandedAsync(plan, cancellationToken);
-        var digest = RecoveryPlan.DigestOf(stranded);
+        var partitions = plan.FindStrandedPartitions();
+        var digest = RecoveryPlan.DigestOf([.. stranded, .. partitions]);
         if (stranded is [])
-            return new(digest, [], MayStillServe: false, [], []);
+            return new(digest, partitions, MayStillServe: false, [], [.. StrandedPartitions.Warn(partitions)]);
 
         var last = Timestamp.Later(LastOf(stranded), Timestamp.Zero.Add(TornWindow));
         var window = new LossSurvey(
@@ -78,10 +79,15 @@ internal sealed class RangeRecovery(
         );
         return new(
             digest,
-            stranded,
+            [.. stranded, .. partitions],
             stranded.Exists(plan.MayStillServe),
             [.. FindTorn(stranded, losses).Take(FailoverSurveys.MaxTorn)],
-            [.. Warn(plan, stranded), .. WarnOfUnread(stranded), .. ForcedFailover.WarnOfCutAnswers(losses)]
+            [
+                .. Warn(plan, stranded),
+                .. StrandedPartitions.Warn(partitions),
+                .. WarnOfUnread(stranded),
+                .. ForcedFailover.WarnOfCutAnswers(losses),
+            ]
         );
     }
 
@@ -99,24 +105,47 @@ internal sealed class RangeRecovery(
                 return OperationRows.View(snapshot, done, waitingFor: null);
             var present = await PlanAsync(snapshot, request, cancellationToken);
             var stranded = await FindStrandedAsync(present, cancellationToken);
-            if (stranded is [] || RecoveryPlan.DigestOf(stranded) != plan)
+            var partitions = present.FindStrandedPartitions();
+            List<StrandedRange> all = [.. stranded, .. partitions];
+            if (all is [] || RecoveryPlan.DigestOf(all) != plan)
                 throw Failed(
                     ErrorCode.PlanOutdated,
-                    stranded is []
+                    all is []
                         ? "no range needs a recovery now"
                         : "the ranges or their replicas are not those of this plan. Ask for a new preview"
+                );
+            if (partitions is not [] && !snapshot.AllNodesKnow(NodeRow.FormatOf040))
+                throw Failed(
+                    ErrorCode.Unavailable,
+                    $"partition {partitions[0].Range.Id} of keyspace '{partitions[0].Range.Keyspace}' is eventual, and "
+                        + "can be recovered when all nodes run 0.4.0. Upgrade or remove the others, or name a keyspace"
                 );
 
             var operation = new OperationRow(id, OperationKind.Recovery, Node: null, time.GetUtcNow())
             {
                 Keyspace = request.Keyspace,
-                Warnings = [.. Warn(present, stranded)],
+                Warnings = [.. stranded is [] ? [] : Warn(present, stranded), .. StrandedPartitions.Warn(partitions)],
+                GivenUp = partitions is []
+                    ? null
+                    :
+                    [
+                        .. partitions.SelectMany(
+                            each => each.Lost,
+                            (each, replica) => new GivenUpReplica(each.Range.Id, replica)
+                        ),
+                    ],
             };
-            var switchedAt = SuccessionRows.SwitchTime(snapshot, clock, LastOf(stranded));
-            var (catalog, rows) = present.Switch(operation, stranded, switchedAt, nodes.NewId);
+            var (catalog, rows) = stranded is []
+                ? (snapshot.Catalog, [MetaChange.Put(MetaRows.OperationKey(id), operation)])
+                : present.Switch(
+                    operation,
+                    stranded,
+                    SuccessionRows.SwitchTime(snapshot, clock, LastOf(stranded)),
+                    nodes.NewId
+                );
             if (!await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
                 continue;
-            FailoverLog.Recovered(logger, id, stranded.Count, stranded.Count(each => each.Source is null));
+            FailoverLog.Recovered(logger, id, all.Count, all.Count(each => each.Source is null));
             await SuccessionCalls.AnnounceAsync(nodes, time);
             return OperationRows.View(view.Current!, operation, waitingFor: null);
         }

@@ -111,6 +111,10 @@ internal sealed class RecoveryPlan(
         return [.. stranded.Values.OrderBy(each => each.Range.Id.Value)];
     }
 
+    /// <inheritdoc cref="StrandedPartitions.Find"/>
+    public List<StrandedRange> FindStrandedPartitions() =>
+        new StrandedPartitions(snapshot, _replicas, MayReturn).Find(request.Keyspace);
+
     /// <summary>
     /// The ranges whose replicas may have the keys of one without a source: those that it was split off, and those that
     /// it succeeds. None of them will serve again.

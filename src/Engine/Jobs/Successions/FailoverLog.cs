@@ -31,11 +31,7 @@ internal static partial class FailoverLog
     )]
     public static partial void Listed(ILogger logger, RangeId range, long writes, string keyspace);
 
-    [LoggerMessage(
-        2564,
-        LogLevel.Warning,
-        "{Operation}: {Ranges} ranges without a majority get successors; {Empty} of them begin empty"
-    )]
+    [LoggerMessage(2564, LogLevel.Warning, "{Operation}: {Ranges} ranges are recovered; {Empty} of them begin empty")]
     public static partial void Recovered(ILogger logger, string operation, int ranges, int empty);
 
     [LoggerMessage(

@@ -3,6 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -25,6 +26,7 @@ internal sealed class SuccessorFilling(
 ) : IJob
 {
     private readonly ConcurrentDictionary<RangeId, bool> _filled = new();
+    private readonly ConcurrentDictionary<RangeId, string> _stalled = new();
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
@@ -50,6 +52,12 @@ internal sealed class SuccessorFilling(
             && !_filled.ContainsKey(row.Successor)
             && (row.IsEmpty ? store.Incarnation : store.Find(row.Holder)?.Id) == row.Source.Id
         );
+
+    /// <summary>The successors whose last copy has met damage, each with the file and the way out.</summary>
+    public IEnumerable<RefusedCopy> FindStalled() =>
+        (meta.Current is { } snapshot ? FindDue(snapshot) : [])
+            .Where(row => _stalled.ContainsKey(row.Successor))
+            .Select(row => new RefusedCopy(row.Successor, _stalled[row.Successor]));
 
     private async Task FillAsync(MetaSnapshot snapshot, SuccessionRow row, CancellationToken stopping)
     {
@@ -87,6 +95,40 @@ internal sealed class SuccessorFilling(
     {
         if (row.IsEmpty)
             return cut.TryFillEmpty(successor);
+        try
+        {
+            return await TryCopySourceAsync(row, cut, successor, stopping);
+        }
+        catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
+        {
+            Stall(
+                row,
+                damage.Message,
+                damage.Gap is null
+                    ? "stop the node, move this replica's folder away, start it, and run `graindb recover`"
+                    : $"run `graindb give-up {row.Holder}`, which keeps all other keys"
+            );
+            throw;
+        }
+        catch (IOException) when (store.Find(row.Holder) is { BrokenBy: { } reason })
+        {
+            Stall(row, reason, "keep a copy of this replica's folder, and run `graindb recover`");
+            throw;
+        }
+    }
+
+    private void Stall(SuccessionRow row, string damage, string wayOut) =>
+        _stalled[row.Successor] =
+            $"node {nodes.Self} cannot read range {row.Holder} for its successor: {damage}. "
+            + $"To go on without that, {wayOut}";
+
+    private async Task<bool> TryCopySourceAsync(
+        SuccessionRow row,
+        RangeCut cut,
+        ReplicaAcceptor successor,
+        CancellationToken stopping
+    )
+    {
         var source = await store.RequireAsync(row.Holder, row.Source.Id);
         cut.Load(source);
         var bytes = source.Replica.MeasureCopy(row.Range.Start, row.Range.End);

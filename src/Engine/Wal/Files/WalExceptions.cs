@@ -76,6 +76,10 @@ public sealed class UnknownFormatException : WalCorruptionException
     public UnknownFormatException(string file, int version)
         : base(file, 0, $"unknown format version {version}; a newer program wrote this file") { }
 
+    /// <summary>For bytes that have the right checksum, and that this program cannot decode.</summary>
+    internal UnknownFormatException(string file, InvalidDataException unknown)
+        : base(file, 0, $"{unknown.Message}; a newer program wrote this file") { }
+
     /// <inheritdoc/>
     public override string Message => $"{File}: {Reason}";
 }
