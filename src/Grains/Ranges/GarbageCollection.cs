@@ -42,6 +42,8 @@ internal sealed class GarbageCollection(
     public bool IsDue(RangeLeader leader, TimeSpan shortest)
     {
         var interval = KeyspaceOf(leader.Descriptor).Retention / CollectionsPerRetention;
+        if (IsBehind(leader))
+            interval = shortest;
         var memory = storage.Memory.Level;
         interval =
             memory >= MemoryLevel.Full && shortest > IntervalWhenFull ? IntervalWhenFull
@@ -74,6 +76,16 @@ internal sealed class GarbageCollection(
             while (!replica.CollectGarbageSlice(KeysPerSlice))
                 await Task.Yield();
         }
+    }
+
+    /// <summary>
+    /// Each leader counts the interval from its own start, so leaders that change often would never collect. The
+    /// threshold is in the log, and tells how long ago any of them did.
+    /// </summary>
+    private bool IsBehind(RangeLeader leader)
+    {
+        var reached = Timestamp.Later(leader.Replica.GetFigures().GcThreshold, KeyspaceOf(leader.Descriptor).CreatedAt);
+        return reached.Add(LongestInterval) <= AllowedIn(leader.Descriptor);
     }
 
     /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>
