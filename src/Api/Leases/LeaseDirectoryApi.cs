@@ -1,3 +1,4 @@
+using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -45,6 +46,7 @@ internal sealed class LeaseDirectoryApi(ILeaseDirectory leases)
             .WithErrors(ErrorCode.LeaseEnded);
         group
             .MapDelete("/leases/{digest}", EndAsync)
+            .Needs(Permission.Operator with { KeepsLeases = true })
             .WithName("endLeaseByDigest")
             .WithSummary("End a lease by its digest")
             .WithDescription(

@@ -29,10 +29,7 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
             || SystemRegions.RegionsOf(snapshot, map)?.RuleFor(key) is not { } rule
         )
             return null;
-        var voters =
-            map.Keyspace.ReplicationFactor > KeyspaceRules.DefaultReplicationFactor
-                ? map.Keyspace.ReplicationFactor
-                : KeyspaceDescriptor.DefaultReplicationFactor;
+        var voters = VotersFor(snapshot, map.Keyspace, rule);
         var fitting = snapshot
             .KeyspaceRows.Select(row => row.Keyspace)
             .Where(leases => SystemKeyspaces.HasLeases(leases.Name) && leases.ReplicationFactor >= voters)
@@ -55,6 +52,18 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
                     ReplicationFactor = voters,
                 }
             );
+    }
+
+    /// <summary>
+    /// The key's voters if they are more than the default. A forced failover can leave a keyspace in a home with fewer
+    /// nodes than its factor. The key then has fewer voters, and no new keyspace could get more.
+    /// </summary>
+    private static int VotersFor(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, HomeRule rule)
+    {
+        var voters = keyspace.ReplicationFactor;
+        if (voters > KeyspaceRules.DefaultReplicationFactor && rule.Survive == Survival.Node)
+            voters = Math.Min(voters, RegionRings.Of(snapshot).CountActive(rule.Home));
+        return voters > KeyspaceRules.DefaultReplicationFactor ? voters : KeyspaceDescriptor.DefaultReplicationFactor;
     }
 
     /// <summary>The prefixes that name a keyspace. The name of a long region is not in that of its keyspace.</summary>

@@ -90,12 +90,16 @@ public sealed class AccessMiddlewareTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await GetAsync(Path, secret)).StatusCode);
         await Problems.AssertIsAsync(await GetAsync(Path, secret), ErrorCode.RateLimited);
 
-        for (var i = 0; i < 5; i++)
+        for (var i = 0; i < 4; i++)
         {
             await Problems.AssertIsAsync(await RenewAsync(), ErrorCode.LeaseEnded);
             (await _server.SendAsync(HttpMethod.Delete, "/v1/leases/a")).EnsureSuccessStatusCode();
         }
 
+        // An operator's end passes the rate too, and only its digest is refused.
+        var byDigest = await _server.SendAsync(HttpMethod.Delete, "/v1/admin/leases/a");
+        await Problems.AssertIsAsync(byDigest, ErrorCode.InvalidRequest);
+        await Problems.AssertIsAsync(await RenewAsync(), ErrorCode.LeaseEnded);
         await Problems.AssertIsAsync(await RenewAsync(), ErrorCode.RateLimited);
 
         Task<HttpResponseMessage> RenewAsync() => _server.SendAsync(HttpMethod.Post, "/v1/leases/a/renew");

@@ -64,6 +64,30 @@ public sealed class LeaseHomeTests
         Assert.Equal("us.node.2", Grant("us/k").Prefix);
     }
 
+    [Theory]
+    [InlineData(3, "ap")]
+    [InlineData(4, "ap.node4")]
+    public void A_key_that_a_failover_has_left_in_a_smaller_home_can_be_locked(int nodes, string prefix)
+    {
+        Create(new() { Home = "us" }, voters: 5);
+        _catalog.Join("ap", nodes);
+        _catalog.Set(_catalog.Keyspace("locks") with { Regions = new() { Home = "ap" } });
+
+        Assert.Equal(prefix, Grant("k").Prefix);
+    }
+
+    [Fact]
+    public void Naming_its_home_again_gives_a_keyspace_of_leases_three_voters_so_that_its_region_can_shrink()
+    {
+        Create(new() { Home = "us" }, voters: 5);
+        var leases = Grant("k").Keyspace.Name;
+
+        _catalog.Patch(leases, new() { Home = "us" });
+
+        _catalog.Balance();
+        Assert.Equal("us us us", Assert.Single(_catalog.RegionsOf(leases)));
+    }
+
     private void Create(KeyspaceRegions regions, int voters = 3) =>
         _catalog.Create(
             new()
