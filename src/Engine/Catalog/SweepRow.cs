@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Catalog;
 /// Keyspaces whose keys may have lost their leases. The write of the catalog that takes acknowledged writes back also
 /// adds this row, so no crash can leave one without the other.
 /// </summary>
-/// <param name="Id">The id of the restore, failover or recovery.</param>
+/// <param name="Id">The id of the restore, failover or recovery, or a new one.</param>
 /// <param name="Keyspaces">Those that are still to be swept. The row goes with the last one.</param>
 /// <param name="HasOldLeaders">Whether replaced leaders may go on for a moment, and lose further writes.</param>
 internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeaders)
@@ -30,8 +30,11 @@ internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeader
         return Begin(new(operation, [.. keyspaces], HasOldLeaders: true));
     }
 
-    /// <summary>The row for a recovered catalog, which may lack a whole keyspace of leases.</summary>
-    public static IEnumerable<MetaChange> AfterCatalogRecovery(MetaSnapshot snapshot, string id) =>
+    /// <summary>
+    /// The row for a recovered catalog, which may lack a keyspace of leases, or for damaged rows of leases that are
+    /// given up.
+    /// </summary>
+    public static IEnumerable<MetaChange> ForAllKeyspaces(MetaSnapshot snapshot, string id) =>
         Begin(new(id, [.. OfLeasedKeys(snapshot).Select(keyspace => keyspace.Name)], HasOldLeaders: false));
 
     /// <summary>The change that takes swept keyspaces out of the row.</summary>

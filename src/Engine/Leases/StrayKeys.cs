@@ -47,7 +47,12 @@ internal sealed class StrayKeys(ILeaseRanges ranges, int maxKeys)
             var list = await ranges.ListKeysAsync(lease, keysOnly: false, budget, cancellationToken);
             if (list.Failure is { Code: not ErrorCode.KeyspaceNotFound } unread)
                 return unread;
-            if (list.Head.IsZero)
+
+            // Damage can take this row alone. No reaper knows such a lease, and no holder can renew it.
+            var alive = await ranges.ReadAsync(lease.Keyspace, lease.Alive, budget, cancellationToken);
+            if (alive.Failure is { Code: not ErrorCode.KeyspaceNotFound } unknown)
+                return unknown;
+            if (list.Head.IsZero || !alive.Found)
                 return await DeleteAsync(keyspace, open, budget, cancellationToken);
 
             var rows = list.Rows.ToDictionary(row => row.Key, LeaseRows.VersionOfKey, KeyComparer.Instance);

@@ -336,6 +336,13 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
         var left = (await One.ExpectAsync(200, "GET /v1/kv/work?prefix=stray/")).Json.GetProperty("items");
         Assert.Equal("stray/rewritten", Assert.Single(left.EnumerateArray()).GetProperty("key").GetString());
 
+        // Damage has left only the head of this one.
+        var damaged = living with { Name = Never[..^1] + "2" };
+        await ranges.WriteAsync(damaged.Keyspace, [LeaseRows.Put(damaged.Head)], null, budget, token);
+        Assert.Null(await strays.SettleAsync(damaged, "work", [await PutAsync("damaged")], budget, token));
+        await ranges.WriteAsync(damaged.Keyspace, [LeaseRows.Delete(damaged.Head)], null, budget, token);
+        await One.ExpectAsync(404, "GET /v1/kv/work/stray/damaged");
+
         async Task<ScanItem> PutAsync(string name)
         {
             var put = LeaseRows.Put(Encoding.ASCII.GetBytes($"stray/{name}"));

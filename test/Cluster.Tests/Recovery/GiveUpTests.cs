@@ -1,8 +1,11 @@
 using System.Net;
+using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Leases;
 using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
@@ -100,6 +103,25 @@ public sealed class GiveUpTests
         Assert.Equal((HttpStatusCode.NotFound, HttpStatusCode.OK), (lost.StatusCode, kept.StatusCode));
     }
 
+    [LongFact]
+    public async Task Giving_up_the_rows_of_a_lease_frees_its_lock()
+    {
+        await using var cluster = await LeaseHttp.StartAsync(1);
+        var (node, damage) = (cluster.Nodes[0], cluster.Service<IRangeDamage>(0));
+        var lease = LeaseRows.Of("system.leases", await node.HoldAsync("default/lock", "1h"));
+        var range = ForcedFailoverTests.RangesOf(node, lease.Keyspace)[0].Id;
+        var replica = cluster.Service<ReplicaHost>(0).FindOpen(range)!.Replica;
+        await FlushAsync(cluster, replica);
+        Damage(replica, isKnown: true, Encoding.ASCII.GetString(lease.Head));
+
+        GiveUpPlan? preview = null;
+        await cluster.UntilAsync(async () => (preview = await damage.PreviewAsync(range, Token)).Gaps.Count > 0);
+        await node.ExpectAsync(200, "GET /v1/kv/default/lock");
+        await damage.GiveUpAsync(range, preview!.Plan, Token);
+
+        await cluster.UntilGoneAsync(node, "default/lock");
+    }
+
     private static async Task GiveUpAsync(GrainDbCluster cluster, IRangeDamage damage, RangeId range)
     {
         GiveUpPlan? preview = null;
@@ -130,10 +152,12 @@ public sealed class GiveUpTests
             return Task.FromResult(replica.Checkpoint(Token) is not null);
         });
 
-    private static void Damage(RangeReplica replica, bool isKnown)
+    private static void Damage(RangeReplica replica, bool isKnown, string firstKey = "a")
     {
         var (files, directory) = (new NativeFileSystem(), replica.Options.Directory);
-        var run = RunVerifier.FilesOf(files, directory).Last(file => file.FirstKey is [(byte)'a']);
+        var run = RunVerifier
+            .FilesOf(files, directory)
+            .Last(file => Encoding.ASCII.GetString(file.FirstKey) == firstKey);
         using (var file = files.Open(Path.Combine(directory, WalFileNames.Run(run.Id))))
             file.Write(0, "damage"u8);
         if (isKnown)

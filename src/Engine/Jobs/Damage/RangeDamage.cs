@@ -47,6 +47,13 @@ internal sealed class RangeDamage(
                     : "the damage or the replicas are not those of this plan. Ask for a new preview"
             );
         var id = present.Range.Id;
+
+        // First, so that no crash skips it. The sweep cannot read the damaged rows, so it waits until they are gone.
+        if (SystemKeyspaces.HasLeases(present.Range.Keyspace))
+            await meta.UpdateAsync(
+                now => SweepRow.ForAllKeyspaces(now, nodes.NewId().ToString("N")),
+                cancellationToken
+            );
         if (await OrderAsync(decider.Node, id, [.. present.Gaps.Select(lost => lost.Gap)]) is { } failure)
             throw new GrainDbException(failure);
         foreach (var lost in present.Gaps)

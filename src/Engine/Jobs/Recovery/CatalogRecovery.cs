@@ -131,7 +131,7 @@ internal sealed class CatalogRecovery
             new MoveRow(range.Id, Operation: "", [_self]) { IsReached = true, Leaving = [.. leaving] }
         );
 
-        foreach (var sweep in SweepRow.AfterCatalogRecovery(Snapshot, range.Replicas[0].Id.ToString("N")))
+        foreach (var sweep in SweepRow.ForAllKeyspaces(Snapshot, range.Replicas[0].Id.ToString("N")))
             yield return sweep;
 
         // Without a basis the balancer plans again, also if new nodes take the old names at once.
