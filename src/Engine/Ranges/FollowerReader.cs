@@ -161,7 +161,7 @@ public sealed class FollowerReader(
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being split off");
         if (acceptor.IsRecovering)
             return Unavailable("it is being restored");
-        if (replica.IsErasing)
+        if (replica.IsGivingUp)
             return Unavailable("it is erasing keys that were given up");
         if (IsImported && replica.Store.GcThreshold.IsZero)
             return Unavailable("it does not have the whole backup yet");

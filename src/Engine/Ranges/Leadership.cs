@@ -139,7 +139,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public Failure? CheckKeys() =>
         Refusal
         ?? (
-            Replica.IsErasing && Replica.MendingBasis.GivenUp[0].At < Began
+            Replica.IsGivingUp && Replica.MendingBasis.GivenUp[0].At < Began
                 ? RangeFailures.TryAgain(
                     ErrorCode.Unavailable,
                     $"range {Range} is erasing keys that were given up; if that lasts, see the log of {options.Node}"

@@ -156,7 +156,7 @@ public sealed partial class RangeLeader
     /// </summary>
     private Failure? CheckRoomForCopy()
     {
-        if (_replica.HasDamagedRun || _replica.IsErasing)
+        if (_replica.HasDamagedRun || _replica.IsGivingUp)
             return RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} has a damaged run");
         var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
         if (_leadership.Log!.FullVoters is [_, ..] full)

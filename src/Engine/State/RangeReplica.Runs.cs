@@ -46,7 +46,7 @@ public sealed partial class RangeReplica : IRunOwner
     internal Lsn WantedCheckpoint { get; set; }
 
     /// <summary>Whether it still has versions that were given up.</summary>
-    internal bool IsErasing => _state.GivenUp.Count > 0;
+    internal bool IsGivingUp => _state.GivenUp.Count > 0;
 
     internal MendingBasis MendingBasis
     {
@@ -62,7 +62,7 @@ public sealed partial class RangeReplica : IRunOwner
     }
 
     private bool WaitsForRepair =>
-        _failure is not null || IsErasing || (IsBeingRepaired && Log.BytesSinceCheckpoint < MaxLogBytesOfRepair);
+        _failure is not null || IsGivingUp || (IsBeingRepaired && Log.BytesSinceCheckpoint < MaxLogBytesOfRepair);
 
     void IRunOwner.Freeze() => Freeze();
 

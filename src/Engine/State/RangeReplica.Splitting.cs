@@ -152,7 +152,7 @@ public sealed partial class RangeReplica
         try
         {
             using var flushing = _flushing.EnterScope();
-            if (IsErasing || (HasRuns && sink is null))
+            if (IsGivingUp || (HasRuns && sink is null))
                 return false;
             if (HasRuns)
                 Flush();

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -12,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Grains.Maintenance;
 
 /// <summary>
-/// Collects garbage, and unloads replicas that are idle. When memory is short it unloads the longest idle replicas
-/// early. It does one thing at a time, so that it never uses more than one core.
+/// Collects garbage, and unloads replicas that are idle. When memory or file descriptors are short it unloads the
+/// longest idle replicas early. It does one thing at a time, so that it never uses more than one core.
 /// </summary>
 internal sealed class RangeMaintenance(
     ReplicaHost host,
@@ -28,6 +29,11 @@ internal sealed class RangeMaintenance(
     ILogger<RangeMaintenance> logger
 ) : BackgroundLoop(time, logger)
 {
+    /// <summary>With fewer free file descriptors, it unloads replicas after <see cref="ShortestIdle"/>.</summary>
+    private const int FreeDescriptors = 2 * Descriptors.LeastFree;
+
+    private static readonly TimeSpan ShortestIdle = TimeSpan.FromSeconds(1);
+
     protected override TimeSpan Period => options.MaintenanceInterval;
 
     protected override async Task RoundAsync(CancellationToken stopping)
@@ -36,6 +42,7 @@ internal sealed class RangeMaintenance(
         foreach (var eventual in replicas.Open.Select(slot => slot.Logged).OfType<EventualReplica>())
             eventual.ExpireRequests();
         await UnloadAsync(stopping);
+        await FreeDescriptorsAsync(stopping);
         idleGarbage.WakeOne();
     }
 
@@ -81,6 +88,21 @@ internal sealed class RangeMaintenance(
             early.NoteUnloaded(idle, bytes);
             idleGarbage.NoteUnloading(range);
             await replicas.HostOf(range).UnloadAsync(range, stopping);
+        }
+    }
+
+    /// <summary>Each open replica keeps a file open, and other ranges may wait for a descriptor.</summary>
+    private async Task FreeDescriptorsAsync(CancellationToken stopping)
+    {
+        if (Descriptors.HasFree(FreeDescriptors))
+            return;
+        foreach (var slot in replicas.Open.OrderByDescending(slot => slot.IdleFor).ToList())
+        {
+            var range = slot.Range;
+            if (slot.IdleFor < ShortestIdle || range == RangeId.Meta || host.ColdStartFor(range) > TimeSpan.Zero)
+                continue;
+            if (!multiRegion.StaysLoaded(range) && !NeedsLeader(range) && !Descriptors.HasFree(FreeDescriptors))
+                await replicas.HostOf(range).UnloadAsync(range, stopping);
         }
     }
 

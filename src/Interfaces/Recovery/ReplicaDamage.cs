@@ -5,13 +5,13 @@ namespace GrainDb.Interfaces.Recovery;
 /// <summary>The known damage of a replica's runs that nothing can mend.</summary>
 /// <param name="Applied">The last record that it had applied.</param>
 /// <param name="IsLeader">Whether its node leads the range.</param>
-/// <param name="IsErasing">Whether it still has versions that were given up.</param>
+/// <param name="IsGivingUp">Whether it still has versions that were given up.</param>
 /// <param name="Lost">Its gaps that are no garbage, and that no peer can read.</param>
 [GenerateSerializer, Immutable, Alias("graindb.replica-damage")]
 public sealed record ReplicaDamage(
     [property: Id(0)] Lsn Applied,
     [property: Id(1)] bool IsLeader,
-    [property: Id(2)] bool IsErasing,
+    [property: Id(2)] bool IsGivingUp,
     [property: Id(3)] LostGap[] Lost
 );
 

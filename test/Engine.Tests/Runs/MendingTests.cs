@@ -116,7 +116,7 @@ public sealed class MendingTests
             Assert.True(failure is null or IOException or WalBrokenException, $"{failure}");
 
             var again = new DiskReplica(replica.Disk.AfterPowerLoss(CrashOutcome.Random(point)));
-            if (again.Replica.IsErasing)
+            if (again.Replica.IsGivingUp)
                 Assert.Null(again.Mend());
             Assert.Equal(34, again.Content().Count);
             if (replica.Disk.Operations <= failing)

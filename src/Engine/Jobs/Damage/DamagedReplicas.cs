@@ -44,7 +44,7 @@ internal sealed class DamagedReplicas(
         var damaged = host
             .OpenRanges.Select(range => host.FindOpen(range)?.Replica)
             .OfType<RangeReplica>()
-            .Where(replica => (replica.HasDamagedRun || replica.IsErasing) && replica.BrokenReason is null)
+            .Where(replica => (replica.HasDamagedRun || replica.IsGivingUp) && replica.BrokenReason is null)
             .ToList();
         foreach (var (range, _) in _failed.Where(each => !damaged.Exists(replica => replica.Range == each.Key)))
             _failed.TryRemove(range, out _);
@@ -67,9 +67,9 @@ internal sealed class DamagedReplicas(
     {
         if (await OpenAsync(range, id) is not { } replica || !await GapPages.CatchesUpAsync(replica, applied, time))
             return null;
-        var (lsn, isErasing) = (replica.AppliedLsn, replica.IsErasing);
+        var (lsn, isGivingUp) = (replica.AppliedLsn, replica.IsGivingUp);
         var lost = await MendingOf(replica).FindLostAsync();
-        return new(lsn, host.FindLeader(range) is not null, isErasing, [.. lost]);
+        return new(lsn, host.FindLeader(range) is not null, isGivingUp, [.. lost]);
     }
 
     /// <summary>

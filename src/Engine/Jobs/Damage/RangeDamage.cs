@@ -60,7 +60,7 @@ internal sealed class RangeDamage(
             DamageLog.GivenUp(logger, id, lost.Gap.Describe());
 
         var budget = new TimeBudget(time, ErasingTimeout);
-        while (await SurveyAsync(id, decider, Lsn.Zero) is not { IsErasing: false })
+        while (await SurveyAsync(id, decider, Lsn.Zero) is not { IsGivingUp: false })
         {
             if (!await budget.TryPauseAsync(Round, cancellationToken))
                 return present with
