@@ -180,6 +180,24 @@ public sealed class DataVerbTests(ClusterFixture fixture)
         Assert.Equal(["read  default   stock  2", "read  default   none   (does not exist)"], read.Lines[2..]);
     }
 
+    [Fact]
+    public async Task The_failed_check_of_a_repetition_holds_for_every_run_with_its_key()
+    {
+        var seller = _user.Piping(
+            """
+            {"checks": [{"keyspace":"default","key":"restocked","atLeast":3}],
+             "writes": [{"increment":{"keyspace":"default","key":"restocked","by":-3}}]}
+            """
+        );
+
+        await seller.FailsAsync(2, "needs --idempotency-key", "transact", "--repetition");
+        await seller.FailsAsync(1, "", "transact", "--idempotency-key", "sale-2", "--repetition");
+        await PutAsync("restocked", "5");
+
+        await seller.FailsAsync(1, "", "transact", "--idempotency-key", "sale-2");
+        await seller.SucceedsAsync("transact", "--idempotency-key", "sale-3");
+    }
+
     [Theory]
     [InlineData(2, "Unknown option '--if-absnet'", "put typo --if-absnet")]
     [InlineData(2, "Required argument missing", "get")]

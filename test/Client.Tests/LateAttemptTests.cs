@@ -107,6 +107,29 @@ public sealed class LateAttemptTests(ClusterFixture fixture)
         Assert.Equal(!isRepetition, await CommitsAsync(fixture.Client, Request(repeats: false)));
     }
 
+    [Theory]
+    [InlineData("true", "batch-once", HttpStatusCode.OK, "\"final\":true")]
+    [InlineData("yes", "batch-wrong", HttpStatusCode.BadRequest, "must be true or false")]
+    [InlineData("true", null, HttpStatusCode.BadRequest, "needs an Idempotency-Key")]
+    public async Task A_batch_takes_the_header_with_a_key(string value, string? key, HttpStatusCode status, string text)
+    {
+        using var body = new StringContent(
+            """{"ops":[{"delete":{"keyspace":"default","key":"late/batch","ifMatch":"*"}}]}""",
+            System.Text.Encoding.UTF8,
+            "application/json"
+        );
+        body.Headers.Add(Header, value);
+        if (key is not null)
+            body.Headers.Add("Idempotency-Key", key);
+
+        using var answer = await fixture
+            .Cluster.Nodes[0]
+            .Http.PostAsync(new Uri("/v1/batch", UriKind.Relative), body, Ending);
+
+        Assert.Contains(text, await answer.Content.ReadAsStringAsync(Ending), StringComparison.Ordinal);
+        Assert.Equal(status, answer.StatusCode);
+    }
+
     [Fact]
     public async Task Calls_of_a_bundle_that_said_no_have_no_effect_when_the_bundle_arrives()
     {

@@ -89,6 +89,33 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         Assert.Equal(version, (await table.HistoryAsync(table.Root, Token).SingleAsync(Token)).Version);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_conflict_of_the_own_node_holds_for_an_attempt_that_comes_late_or_is_unknown(bool storesRefusals)
+    {
+        var silo = hosts[Way.OwnNode];
+        var store = DispatchProxy.Create<ITransactionStore, FirstAttemptLate>();
+        var late = (FirstAttemptLate)store;
+        (late.Real, late.StoresRefusals) = (silo.GetRequiredService<ITransactionStore>(), storesRefusals);
+        await using var services = new ServiceCollection()
+            .AddSingleton(ActivatorUtilities.CreateInstance<NodeAccess>(silo, store, TimeSpan.FromSeconds(60)))
+            .BuildServiceProvider();
+        var rows = new NodeRows(services, silo.GetRequiredService<NodeOptions>());
+        var add = new RowWrite("default", _service, "state", RowVersion.Absent);
+        await rows.WriteAsync(add, Token);
+
+        var failed = await Record.ExceptionAsync(async () => Assert.Null(await rows.TransactAsync([add], Token)));
+        await rows.WriteAsync(new("default", _service, null, null), Token);
+        var arrived = await late.Real.TransactAsync(late.First!, Hanging.Limit, Token);
+
+        Assert.Equal(!storesRefusals, arrived.Committed);
+        if (storesRefusals)
+            Assert.Null(failed);
+        else
+            Assert.Equal(Outcome.Unknown, Assert.IsType<GrainDbStorageException>(failed).Outcome);
+    }
+
     public void Dispose() => _client?.Dispose();
 
     private void LoseOneCall(HttpMethod method) =>
@@ -140,6 +167,28 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
                 : TransactResult.Failed(
                     Interfaces.Errors.Failure.Unknown(Interfaces.Errors.ErrorCode.OutcomeUnknown, "lost")
                 );
+        }
+    }
+
+    public class FirstAttemptLate : DispatchProxy
+    {
+        public ITransactionStore Real { get; set; } = null!;
+
+        public bool StoresRefusals { get; set; }
+
+        public TransactRequest? First { get; private set; }
+
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            new ValueTask<TransactResult>(TransactAsync((TransactRequest)args![0]!, (TimeSpan)args[1]!));
+
+        private async Task<TransactResult> TransactAsync(TransactRequest request, TimeSpan timeout)
+        {
+            if (First is not null)
+                return await Real.TransactAsync(StoresRefusals ? request : First, timeout, Token);
+            First = request;
+            return TransactResult.Failed(
+                Interfaces.Errors.Failure.Unknown(Interfaces.Errors.ErrorCode.OutcomeUnknown, "late")
+            );
         }
     }
 

@@ -210,7 +210,10 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
             IsTemporary = exception.Failure.Retryable,
         };
 
-    /// <summary>After an attempt without an answer, a later refusal does not prove that nothing was written.</summary>
+    /// <summary>
+    /// After an attempt without an answer, a later refusal or failed check proves that nothing is written only if it is
+    /// final.
+    /// </summary>
     private async ValueTask<TransactResult> RepeatAsync(TransactRequest request, CancellationToken cancellationToken)
     {
         var budget = new TimeBudget(Node.Time, Node.Timeout);
@@ -218,10 +221,19 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         for (var round = 0; ; round++)
         {
             var result = await Node.Transactions.TransactAsync(request, budget.Left, cancellationToken);
+            if (result is { Failure: null, Committed: false, IsFinal: false })
+                return unknown ?? result;
             if (result.Failure is not { Outcome: not Outcome.Applied } failure)
                 return result;
             if (failure.Outcome == Outcome.Unknown)
+            {
                 unknown = result;
+                request = request with
+                {
+                    Idempotency = request.Idempotency! with { FollowsUnanswered = true, Lifetime = TimeSpan.Zero },
+                };
+            }
+
             if (
                 failure is { Outcome: Outcome.NotApplied, Retryable: false }
                 || !await budget.TryPauseAsync(Shared.Backoff.After(round), cancellationToken)
