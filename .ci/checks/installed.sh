@@ -126,7 +126,21 @@ restart_database graindb
 visit 2
 stop database
 
-echo "--- the same on the silo's own disk, after $SECONDS s"
+echo "--- GrainDb.Orleans.Streaming on the lowest Orleans, after $SECONDS s"
+mkdir "$scratch/bell" && cd "$scratch/bell"
+blocks GrainDb.Orleans bash 'text ~ /^dotnet/' | sed 's/package GrainDb.Orleans/&.Streaming/' | bash -eu
+lowest=$(unzip -p "$ARTIFACTS"/GrainDb.Orleans.Streaming.*.nupkg '*.nuspec' |
+    sed -n 's/.*"Microsoft.Orleans.Streaming" version="\[\([^,]*\),.*/\1/p')
+expect "the Orleans that the README's commands restore" "$lowest" \
+    "$(sed -n 's|^ *"Microsoft.Orleans.[A-Za-z.]*/\(.*\)": {|\1|p' obj/project.assets.json | sort -u)"
+start_database graindb
+take_port
+cp "$root/.ci/checks/streams-program.cs.txt" Program.cs
+dotnet build --no-restore -warnaserror
+timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "streams fail on Orleans $lowest"
+stop database
+
+echo "--- GrainDb.Orleans on the silo's own disk, after $SECONDS s"
 cd "$scratch/silo"
 take_port
 graindb init --data own

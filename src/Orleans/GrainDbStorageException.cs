@@ -23,6 +23,8 @@ public sealed class GrainDbStorageException(string code, Outcome outcome, string
     [Id(2)]
     internal bool IsTemporary { get; init; }
 
+    internal bool IsTooLarge => Code is "value_too_large" or "request_too_large" or "txn_too_large";
+
     internal GrainDbStorageException About(string subject) =>
         new(Code, Outcome, $"{subject}: {Message}") { IsTemporary = IsTemporary };
 }

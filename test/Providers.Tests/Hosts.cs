@@ -2,8 +2,10 @@ using System.Net;
 using GrainDb.Membership;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
+using GrainDb.Providers.Tests.Streams;
 using GrainDb.Server;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Storage;
 using Xunit;
@@ -35,13 +37,24 @@ public sealed class Hosts : IAsyncLifetime
 
     public static string NewName() => Guid.NewGuid().ToString("N");
 
+    /// <summary>For what only the database shows.</summary>
+    public static async Task UntilAsync(Func<Task<bool>> isDone)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        limit.CancelAfter(Hanging.Limit);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        while (!await isDone())
+            await timer.WaitForNextTickAsync(limit.Token);
+    }
+
     public static IHost Build(Action<ISiloBuilder> configure, params string[] settings)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new() { Args = settings });
         builder.ConfigureContainer(
             new DefaultServiceProviderFactory(new() { ValidateOnBuild = true, ValidateScopes = true })
         );
-        builder.Services.AddSingleton<Heard>();
+        builder.Services.AddSingleton<Heard>().AddSingleton<Handlers>().AddSingleton<Logged>();
+        builder.Services.AddSingleton<ILoggerProvider>(host => host.GetRequiredService<Logged>());
         return builder
             .UseOrleans(silo =>
                 configure(
@@ -97,7 +110,11 @@ public sealed class Hosts : IAsyncLifetime
                         .AddGrainDbGrainStorage("new", options =>
                             (options.ConnectionString, options.MigrateFrom) = (connection, "old")
                         )
-                        .AddGrainDbStreams("events", options => options.ConnectionString = connection)
+                        .AddTestStreams("events", connection)
+                        .AddTestStreams("batched", connection, agent => agent.BatchContainerBatchSize = 4)
+                        .AddTestStreams("skipping", connection, agent =>
+                            agent.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(200)
+                        )
                         .AddMemoryStreams("memory")
                         .AddLogStorageBasedLogConsistencyProvider()
                         .AddStateStorageBasedLogConsistencyProvider()

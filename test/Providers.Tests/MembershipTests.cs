@@ -64,7 +64,7 @@ public sealed class MembershipTests(Hosts hosts)
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
-    public async Task Old_rows_go_unless_they_are_active_and_gateways_are_active_with_a_port(Way way)
+    public async Task Only_old_rows_of_dead_silos_go_and_gateways_are_active_with_a_port(Way way)
     {
         var table = Open(way);
         await InsertAsync(
@@ -87,7 +87,7 @@ public sealed class MembershipTests(Hosts hosts)
         await table.CleanupDefunctSiloEntriesAsync(new DateTimeOffset(Noon.AddHours(1)), Token);
         await table.DeleteMembershipTableEntriesAsync("blu", Token);
         Assert.Equal(
-            [3, 10, 11],
+            [0, 1, 2, 3, 4, 5, 10, 11],
             (await table.ReadAllAsync(Token)).Members.Select(row => row.Item1.SiloAddress.Generation).Order()
         );
 

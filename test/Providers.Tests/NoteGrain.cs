@@ -31,6 +31,7 @@ public interface INoteGrain : IGrainWithStringKey
     Task WriteAtTheEndAsync(string text);
     Task SubscribeAsync(string provider);
     Task PublishAsync(string provider, string text, params object[] events);
+    Task PublishAloneAsync(string item);
     Task PublishBehindWritesAsync(string text);
     Task PublishWithForeignStateAsync();
     Task RemindAsync(TimeSpan period);
@@ -76,6 +77,8 @@ public sealed class NoteGrain([PersistentState("note")] IPersistentState<Note> n
         note.State.Text = text;
         return note.WriteStateAndPublishAsync(StreamOf(provider), events);
     }
+
+    public Task PublishAloneAsync(string item) => StreamOf("events").OnNextAsync(item);
 
     public Task PublishBehindWritesAsync(string text) =>
         Task.WhenAll(

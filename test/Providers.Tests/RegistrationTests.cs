@@ -1,7 +1,12 @@
 using GrainDb.Client;
+using GrainDb.Providers.Clustering;
+using GrainDb.Providers.Reminders;
 using GrainDb.Providers.Rows;
+using GrainDb.Providers.Storage;
+using GrainDb.Providers.Tests.Streams;
 using GrainDb.Server;
 using Microsoft.Extensions.Hosting;
+using Orleans.Storage;
 using Orleans.Streams;
 using Xunit;
 
@@ -135,6 +140,65 @@ public sealed class RegistrationTests(Hosts hosts)
             StringComparison.Ordinal
         );
     }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_keyspace_that_is_gone_is_not_created_again_and_the_error_says_what_to_do(Way way)
+    {
+        var keyspace = $"k{NewName()}";
+        var table = new RowTable(hosts.NewTable(way).Database, keyspace, "app", () => RowTable.DefaultRetention);
+        await table.PrepareAsync(Token);
+        using var http = new HttpClient();
+        (
+            await http.DeleteAsync(
+                $"{hosts.Connection.Split(';')[0]}/v1/keyspaces/{keyspace}?confirm={keyspace}",
+                Token
+            )
+        ).EnsureSuccessStatusCode();
+
+        Func<Task>[] calls =
+        [
+            () => table.GetAsync("app/a", Token).AsTask(),
+            () => table.CommitAsync([table.Put("app/a", "text")], Token),
+            () => table.ListAsync(table.Root, Token).AsTask(),
+        ];
+        foreach (var call in calls)
+        {
+            var refusal = await Assert.ThrowsAsync<GrainDbStorageException>(call);
+            Assert.Equal("keyspace_not_found", refusal.Code);
+            Assert.Contains("Restore the database, or restart all silos", refusal.Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_client_subscribes_without_a_connection_string()
+    {
+        var silo = hosts[Way.OwnNode];
+        var gateway = silo.GetRequiredService<ILocalSiloDetails>().GatewayAddress.Endpoint;
+        await using var client = await RunningHost.StartAsync(
+            Host.CreateEmptyApplicationBuilder(new() { Args = [$"Orleans:ServiceId={Way.OwnNode}"] })
+                .UseOrleansClient(builder => builder.UseStaticClustering(gateway).AddGrainDbStreams("events", _ => { }))
+                .Build()
+        );
+        var (name, heard) = (NewName(), new Heard());
+        var stream = TestStreams.Of(client.Services, "events", name);
+        await stream.SubscribeAsync((each, _) => heard[name].Writer.WriteAsync($"{each}").AsTask());
+
+        await TestStreams.Of(silo, "events", name).OnNextAsync("hello");
+
+        Assert.Equal(["hello"], await heard.TakeAsync(name, 1));
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => stream.OnNextAsync("refused"));
+        Assert.Contains("can only subscribe", refusal.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>The providers are built on an Orleans that lacks these methods.</summary>
+    [Theory]
+    [InlineData(typeof(GrainDbGrainStorage), typeof(IGrainStorage))]
+    [InlineData(typeof(GrainDbReminderTable), typeof(IReminderTable))]
+    [InlineData(typeof(GrainDbMembershipTable), typeof(IMembershipTable))]
+    public void Orleans_calls_the_methods_that_take_a_token(Type provider, Type contract) =>
+        Assert.DoesNotContain(provider.GetInterfaceMap(contract).TargetMethods, method =>
+            method.DeclaringType != provider && method.Name is not ("Init" or "StopAsync")
+        );
 
     private static ISiloBuilder WithNode(ISiloBuilder silo, TemporaryDirectory data, params string[] bootstrap) =>
         silo.AddGrainDb(node =>

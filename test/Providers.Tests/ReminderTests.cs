@@ -74,6 +74,21 @@ public sealed class ReminderTests(Hosts hosts)
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_silo_that_stops_still_reads_its_reminders(Way way)
+    {
+        var stopped = new CancellationToken(canceled: true);
+        var table = new GrainDbReminderTable(
+            hosts.NewTable(way),
+            null,
+            NullLogger<GrainDbReminderTable>.Instance,
+            stopped
+        );
+        await table.UpsertRow(Entry("a"), Token);
+
+        Assert.Single((await table.ReadRows(0, 0, Token)).Reminders);
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task A_reminder_fires(Way way)
     {
         var grain = hosts.Grain<INoteGrain>(way);

@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Clustering;
 /// Orleans' membership table. One scan reads it, and one transaction changes a silo's row with the table's version.
 /// Heartbeats have rows of their own, so that they fail no vote.
 /// </summary>
-internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : IMembershipTable
+internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : IMembershipTable, ICancellableMembership
 {
     private string Prefix => PrefixOf(cluster);
 
@@ -50,7 +50,7 @@ internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : I
             cancellationToken
         );
 
-    /// <summary>A row that changes meanwhile stays.</summary>
+    /// <summary>Removes only dead silos. A row that changes meanwhile stays.</summary>
     public async Task CleanupDefunctSiloEntriesAsync(
         DateTimeOffset beforeDate,
         CancellationToken cancellationToken = default
@@ -69,7 +69,7 @@ internal sealed class GrainDbMembershipTable(RowTable table, string cluster) : I
                 entry.IAmAliveTime,
                 .. (entry.SuspectTimes ?? []).Select(vote => vote.Item2),
             ];
-            if (entry.Status != SiloStatus.Active && changes.Max() < beforeDate.UtcDateTime)
+            if (entry.Status == SiloStatus.Dead && changes.Max() < beforeDate.UtcDateTime)
                 await table.CommitAsync(
                     [table.Delete(Silos + PartOf(entry), etag), table.Delete(heartbeat, version ?? RowVersion.Absent)],
                     cancellationToken

@@ -14,7 +14,7 @@ internal sealed partial class GrainDbReminderTable(
     Func<IReminderTable>? old,
     ILogger<GrainDbReminderTable> logger,
     CancellationToken stopping
-) : IReminderTable
+) : IReminderTable, ICancellableReminders
 {
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
@@ -33,22 +33,21 @@ internal sealed partial class GrainDbReminderTable(
 
     /// <summary>
     /// Waits as long as the database is away. Orleans would read again only after 30 s to 5 minutes, and the reminders
-    /// of a dead silo would not fire until then.
+    /// of a dead silo would not fire until then. The host's stop ends only this wait.
     /// </summary>
     public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopping);
         while (true)
         {
             try
             {
                 var rows =
                     begin < end
-                        ? await ListAsync(_rows.After(begin), _rows.After(end), either.Token)
+                        ? await ListAsync(_rows.After(begin), _rows.After(end), cancellationToken)
                         :
                         [
-                            .. await ListAsync(table.Root, _rows.After(end), either.Token),
-                            .. await ListAsync(_rows.After(begin), _rows.End, either.Token),
+                            .. await ListAsync(table.Root, _rows.After(end), cancellationToken),
+                            .. await ListAsync(_rows.After(begin), _rows.End, cancellationToken),
                         ];
                 Volatile.Write(ref _isWaiting, 0);
                 return new(rows.Select(ReminderRows.Decode));
@@ -58,6 +57,7 @@ internal sealed partial class GrainDbReminderTable(
             {
                 if (Interlocked.Exchange(ref _isWaiting, 1) == 0)
                     LogWaiting(exception.Message);
+                using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopping);
                 await Task.Delay(RetryPause, either.Token);
             }
         }

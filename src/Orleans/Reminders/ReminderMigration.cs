@@ -43,7 +43,7 @@ internal static class ReminderMigration
         await old.StartAsync(cancellationToken);
         try
         {
-            return (await old.ReadRows(0, 0, cancellationToken)).Reminders;
+            return (await old.ReadRows(0, 0).WaitAsync(cancellationToken)).Reminders;
         }
         finally
         {

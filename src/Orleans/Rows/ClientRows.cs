@@ -81,8 +81,9 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
     public async Task<string?> TransactAsync(IReadOnlyList<RowWrite> writes, CancellationToken cancellationToken)
     {
         var request = new TransactionRequest();
-        foreach (var (keyspace, key, value, expected) in writes)
+        foreach (var write in writes)
         {
+            var (keyspace, key, value, expected) = write;
             var rows = client.Keyspace(keyspace);
             if (expected == RowVersion.Absent)
                 request.CheckExists(rows, key, exists: false);
@@ -91,7 +92,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
 
             if (value is { } bytes)
                 request.Put(rows, key, bytes);
-            else
+            else if (!write.IsCheck)
                 request.Delete(rows, key);
         }
 

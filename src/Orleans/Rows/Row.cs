@@ -10,4 +10,8 @@ internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot);
 /// <param name="Key">The key.</param>
 /// <param name="Value">Null to delete the row.</param>
 /// <param name="Expected">The version that the row must have, or <see cref="RowVersion.Absent"/>; null for any.</param>
-internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string? Expected);
+internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string? Expected)
+{
+    /// <summary>The row stays as it is, and only its condition counts. Only for a transaction.</summary>
+    public bool IsCheck { get; init; }
+}

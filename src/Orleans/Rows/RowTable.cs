@@ -9,6 +9,8 @@ internal sealed class RowTable
     /// <summary>How many small rows one transaction writes.</summary>
     public const int BatchRows = 500;
 
+    private const string NoKeyspace = "keyspace_not_found";
+
     public static readonly TimeSpan DefaultRetention = TimeSpan.FromMinutes(10);
 
     private readonly string _keyspace;
@@ -37,13 +39,22 @@ internal sealed class RowTable
 
     public RowWrite Delete(string key, string? expected = null) => new(_keyspace, key, default(Blob?), expected);
 
+    public RowWrite Check(string key, string expected) => Delete(key, expected) with { IsCheck = true };
+
     public ValueTask<Row?> GetAsync(string key, CancellationToken cancellationToken) =>
         GetAsync(key, asOf: null, cancellationToken);
 
     public async ValueTask<Row?> GetAsync(string key, string? asOf, CancellationToken cancellationToken)
     {
         await PrepareAsync(cancellationToken);
-        return await Database.GetAsync(_keyspace, key, asOf, cancellationToken);
+        try
+        {
+            return await Database.GetAsync(_keyspace, key, asOf, cancellationToken);
+        }
+        catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
+        {
+            throw Vanished(exception);
+        }
     }
 
     /// <summary>
@@ -54,11 +65,18 @@ internal sealed class RowTable
         await PrepareAsync(cancellationToken);
         if (!writes.All(write => RowVersion.CanMatch(write.Expected)))
             return null;
-        return await (
-            writes is [var only]
-                ? Database.WriteAsync(only, cancellationToken)
-                : Database.TransactAsync(writes, cancellationToken)
-        );
+        try
+        {
+            return await (
+                writes is [{ IsCheck: false } only]
+                    ? Database.WriteAsync(only, cancellationToken)
+                    : Database.TransactAsync(writes, cancellationToken)
+            );
+        }
+        catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
+        {
+            throw Vanished(exception);
+        }
     }
 
     public ValueTask<List<Row>> ListAsync(string prefix, CancellationToken cancellationToken) =>
@@ -91,9 +109,28 @@ internal sealed class RowTable
     )
     {
         await PrepareAsync(cancellationToken);
-        await foreach (var item in source.WithCancellation(cancellationToken))
-            yield return item;
+        await using var items = source.GetAsyncEnumerator(cancellationToken);
+        while (await MoveNextAsync())
+            yield return items.Current;
+
+        async ValueTask<bool> MoveNextAsync()
+        {
+            try
+            {
+                return await items.MoveNextAsync();
+            }
+            catch (GrainDbStorageException exception) when (exception.Code == NoKeyspace)
+            {
+                throw Vanished(exception);
+            }
+        }
     }
+
+    /// <summary>The provider does not create it again: grains would take their lost states for new ones.</summary>
+    private static GrainDbStorageException Vanished(GrainDbStorageException exception) =>
+        exception.About(
+            "A keyspace that this host has used is gone. Restore the database, or restart all silos to begin anew"
+        );
 
     /// <summary>
     /// Reads first, because the API key of a writer may not create keyspaces. Only a strong keyspace has a history.
@@ -107,7 +144,7 @@ internal sealed class RowTable
         }
         catch (GrainDbStorageException exception)
         {
-            if (exception.Code != "keyspace_not_found")
+            if (exception.Code != NoKeyspace)
                 throw exception.About($"Cannot read the keys below '{Root}' in the strong keyspace '{_keyspace}'");
         }
 

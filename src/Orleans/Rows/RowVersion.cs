@@ -22,8 +22,10 @@ internal static class RowVersion
 
     public static long ToNumber(string version) => Convert.ToInt64(version, 16);
 
-    public static DateTimeOffset ToTime(string version) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(ToNumber(version) >> CounterBits);
+    public static DateTimeOffset ToTime(string version) => ToTime(ToNumber(version));
+
+    public static DateTimeOffset ToTime(long version) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(version >> CounterBits);
 
     /// <summary>The last version of a millisecond, so that a read at the time of a write sees that write.</summary>
     public static string LastAt(DateTimeOffset time) => $"{Math.Max(0, time.ToUnixTimeMilliseconds()):x12}ffff";

@@ -1,17 +1,21 @@
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Storage;
 
 /// <summary>One row for each state, written only if it still has the version that the grain knows.</summary>
-internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration migration, IServiceProvider services)
-    : IGrainStorage,
-        ILifecycleParticipant<ISiloLifecycle>
+internal sealed partial class GrainDbGrainStorage(
+    StateFormat states,
+    StateMigration migration,
+    IServiceProvider services
+) : IGrainStorage, ICancellableStorage, ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly RowTable _table = states.Table;
     private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
+    private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
 
     public IRows Database => _table.Database;
 
@@ -37,10 +41,18 @@ internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration mig
         CancellationToken cancellationToken
     )
     {
-        var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
-        var exists = StateFormat.IsState(row?.Value);
-        grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
-        (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
+        try
+        {
+            var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
+            var exists = StateFormat.IsState(row?.Value);
+            grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
+            (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
+        }
+        catch (GrainDbStorageException exception) when (exception.IsTooLarge)
+        {
+            LogTooLarge(exception.Message);
+            throw;
+        }
     }
 
     public async Task WriteStateAsync<T>(
@@ -58,17 +70,24 @@ internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration mig
                 states.Encode(grainState.State),
                 Expected(grainState)
             );
-            grainState.ETag = await CommitAsync(
-                stateName,
-                grainId,
-                outbox is null ? [write] : [write, await outbox(cancellationToken)],
-                cancellationToken
+            grainState.ETag = await (
+                Subscriptions.Are(grainState.State)
+                    ? WriteSubscriptionsAsync(stateName, grainId, grainState.State, write, cancellationToken)
+                    : CommitAsync(
+                        stateName,
+                        grainId,
+                        outbox is null ? [write] : [write, await outbox(cancellationToken)],
+                        cancellationToken
+                    )
             );
             grainState.RecordExists = true;
         }
-        catch when (outbox is not null)
+        catch (Exception exception)
         {
-            grainState.ETag = Outbox.MustRead;
+            if (outbox is not null)
+                grainState.ETag = Outbox.MustRead;
+            if (exception is GrainDbStorageException { IsTooLarge: true })
+                LogTooLarge(exception.Message);
             throw;
         }
     }
@@ -121,6 +140,30 @@ internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration mig
 
     private T NewState<T>() => _activators.GetActivator<T>().Create();
 
+    /// <summary>The limit of a value refuses only a further subscriber.</summary>
+    private async Task<string> WriteSubscriptionsAsync<T>(
+        string stateName,
+        GrainId grain,
+        T state,
+        RowWrite write,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await CommitAsync(stateName, grain, [write], cancellationToken);
+        }
+        catch (GrainDbStorageException exception) when (exception.IsTooLarge)
+        {
+            var stored = (await _table.GetAsync(write.Key, cancellationToken))?.Value;
+            var accepted = StateFormat.IsState(stored) ? Subscriptions.Count(states.Decode<T>(stored.Value)!) : 0;
+            if (Subscriptions.Count(state!) > accepted)
+                throw exception.About($"The stream has {accepted} subscribers, and no room for another");
+            var smaller = write with { Value = StateFormat.Compress(write.Value!.Value) };
+            return await CommitAsync(stateName, grain, [smaller], cancellationToken);
+        }
+    }
+
     /// <summary>
     /// After an unknown outcome the grain keeps its ETag. So if the write took effect, the next one conflicts.
     /// </summary>
@@ -140,7 +183,12 @@ internal sealed class GrainDbGrainStorage(StateFormat states, StateMigration mig
         {
             throw exception.About(
                 $"{StateFormat.Describe(stateName, grain)}, of {writes[0].Value?.Bytes.Length ?? 0} bytes"
+                    + (writes is [_, { Value: { } events }] ? $", with events of {events.Bytes.Length} bytes" : "")
             );
         }
     }
+
+    /// <summary>Orleans repeats the write of a <c>JournaledGrain</c> without end, and tells nobody why.</summary>
+    [LoggerMessage(9701, LogLevel.Error, "A state is too large to be stored. {Reason}")]
+    private partial void LogTooLarge(string reason);
 }

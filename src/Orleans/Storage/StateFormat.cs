@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.IO.Compression;
 using GrainDb.Client;
 using GrainDb.Providers.Rows;
 using Orleans.Storage;
@@ -13,11 +14,13 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
     /// </summary>
     public static readonly Blob Cleared = new(ReadOnlyMemory<byte>.Empty, "application/vnd.graindb.cleared");
 
-    private readonly string _mediaType = serializer
-        is JsonGrainStorageSerializer
-            or SystemTextJsonGrainStorageSerializer
-        ? RowJson.MediaType
-        : "application/octet-stream";
+    private const string Compressed = "application/gzip";
+
+    /// <summary>Not every Orleans 10 has the second of these classes.</summary>
+    private readonly string _mediaType =
+        serializer is JsonGrainStorageSerializer || serializer.GetType().Name == "SystemTextJsonGrainStorageSerializer"
+            ? RowJson.MediaType
+            : "application/octet-stream";
 
     public RowTable Table => table;
 
@@ -26,9 +29,24 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public static string Describe(string stateName, GrainId grain) => $"State '{stateName}' of grain {grain}";
 
+    /// <summary>Only for <see cref="Subscriptions"/> that do not fit otherwise.</summary>
+    public static Blob Compress(Blob value)
+    {
+        using var packed = new MemoryStream();
+        using (var packer = new GZipStream(packed, CompressionLevel.Optimal))
+            packer.Write(value.Bytes.Span);
+        return new(packed.ToArray(), Compressed);
+    }
+
     public string KeyOf(GrainId grain, string stateName) => $"{table.Root}{RowKey.Of(grain)}/{RowKey.Part(stateName)}";
 
     public Blob Encode<T>(T state) => new(serializer.Serialize(state).ToMemory(), _mediaType);
 
-    public T? Decode<T>(Blob value) => serializer.Deserialize<T>(value.Bytes);
+    public T? Decode<T>(Blob value)
+    {
+        if (value.MediaType != Compressed)
+            return serializer.Deserialize<T>(value.Bytes);
+        using var packed = new GZipStream(new MemoryStream(value.Bytes.ToArray()), CompressionMode.Decompress);
+        return serializer.Deserialize<T>(BinaryData.FromStream(packed));
+    }
 }

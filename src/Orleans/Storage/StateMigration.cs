@@ -1,3 +1,4 @@
+using GrainDb.Client;
 using GrainDb.Providers.Rows;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
@@ -38,14 +39,34 @@ internal sealed class StateMigration(StateFormat states, IGrainStorage? old, IAc
             return row;
 
         var state = new GrainState<T>(activators.GetActivator<T>().Create());
-        await old.ReadStateAsync(stateName, grain, state, cancellationToken);
+        await old.ReadStateAsync(stateName, grain, state).WaitAsync(cancellationToken);
         if (!state.RecordExists)
             return null;
 
         var value = states.Encode(state.State);
-        return await table.CommitAsync([table.Put(key, value, RowVersion.Absent)], cancellationToken) is { } version
-            ? new Row(key, value, version)
-            : await table.GetAsync(key, cancellationToken);
+        try
+        {
+            return await AddAsync(key, value, cancellationToken);
+        }
+        catch (GrainDbStorageException exception) when (exception.IsTooLarge && Subscriptions.Are(state.State))
+        {
+            return await AddAsync(key, StateFormat.Compress(value), cancellationToken);
+        }
+    }
+
+    private async Task<Row?> AddAsync(string key, Blob value, CancellationToken cancellationToken)
+    {
+        var table = states.Table;
+        try
+        {
+            return await table.CommitAsync([table.Put(key, value, RowVersion.Absent)], cancellationToken) is { } version
+                ? new Row(key, value, version)
+                : await table.GetAsync(key, cancellationToken);
+        }
+        catch (GrainDbStorageException exception)
+        {
+            throw exception.About($"Its copy has {value.Bytes.Length} bytes");
+        }
     }
 
     public async Task<long> CopyAsync<T>(

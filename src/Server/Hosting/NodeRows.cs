@@ -121,7 +121,12 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         var request = new TransactRequest
         {
             Checks = [.. writes.Where(write => write.Expected is not null).Select(ToCheck)],
-            Writes = [.. writes.Select(write => new TransactWrite(write.Keyspace, ToChange(write), Increment: null))],
+            Writes =
+            [
+                .. writes
+                    .Where(write => !write.IsCheck)
+                    .Select(write => new TransactWrite(write.Keyspace, ToChange(write), Increment: null)),
+            ],
             // The key is random, so no other request has it.
             Idempotency = new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default)
             {

@@ -1,25 +1,28 @@
-using GrainDb.Providers.Rows;
+using System.Collections.Concurrent;
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Calls;
+using GrainDb.Providers.Registration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Providers.Streams.Common;
-using Orleans.Serialization;
 using Orleans.Streams;
 
 namespace GrainDb.Providers.Queues;
 
 /// <summary>The queues of one stream provider. A batch of events is a row until it is delivered.</summary>
-internal sealed class QueueAdapter(
-    string name,
-    RowTable table,
-    Serializer serializer,
-    SimpleQueueCacheOptions cache,
-    ILoggerFactory logging
-) : IQueueAdapterFactory, IQueueAdapter
+/// <param name="name">The provider's name.</param>
+/// <param name="rows">Null on a client without a connection string, which can only subscribe.</param>
+/// <param name="host">The services of its silo or client.</param>
+internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvider host)
+    : IQueueAdapterFactory,
+        IQueueAdapter,
+        IQueueAdapterCache
 {
-    /// <summary>Stored keys name their queue, so this never changes.</summary>
-    private const int Queues = 8;
+    private readonly HashRingBasedStreamQueueMapper _mapper = StreamKeys.MapperOf(name);
 
-    private readonly HashRingBasedStreamQueueMapper _mapper = new(new() { TotalQueueCount = Queues }, name);
+    /// <summary>An agent asks for a queue's cache and for its receiver, in two calls.</summary>
+    private readonly ConcurrentDictionary<QueueId, QueueReceiver> _halfTaken = [];
 
     public string Name => name;
 
@@ -27,25 +30,36 @@ internal sealed class QueueAdapter(
 
     public StreamProviderDirection Direction => StreamProviderDirection.ReadWrite;
 
-    public IRows Database => table.Database;
+    public StreamRows Rows =>
+        rows
+        ?? throw Databases.Wrong($"streams '{name}'", "this client has no ConnectionString, so it can only subscribe.");
 
-    public Task<IQueueAdapter> CreateAdapter() => CreateAdapter(CancellationToken.None);
-
-    public async Task<IQueueAdapter> CreateAdapter(CancellationToken cancellationToken)
+    public async Task<IQueueAdapter> CreateAdapter()
     {
-        await table.StartAsync(cancellationToken);
+        host.GetService<AgentCalls>()?.AddProvider(name);
+        if (rows is not null)
+            await rows.Table.StartAsync(CancellationToken.None);
         return this;
     }
 
-    public IQueueAdapterCache GetQueueAdapterCache() => new SimpleQueueAdapterCache(cache, name, logging);
+    public IQueueAdapterCache GetQueueAdapterCache() => this;
 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) =>
-        Task.FromResult<IStreamFailureHandler>(new NoOpStreamDeliveryFailureHandler());
+        Task.FromResult(
+            host.GetKeyedService<IStreamFailureHandler>(name)
+                ?? host.GetService<IStreamFailureHandler>()
+                ?? new NoOpStreamDeliveryFailureHandler()
+        );
 
-    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) =>
-        new QueueReceiver(table, PrefixOf(queueId), serializer, logging.CreateLogger<QueueReceiver>());
+    public IQueueCache CreateQueueCache(QueueId queueId)
+    {
+        host.GetRequiredService<AgentCalls>().AddCallingAgent();
+        return ReceiverOf(queueId).Cache;
+    }
+
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => ReceiverOf(queueId);
 
     public async Task QueueMessageBatchAsync<T>(
         StreamId streamId,
@@ -56,20 +70,35 @@ internal sealed class QueueAdapter(
     {
         if (token is not null)
             throw new ArgumentException("The commit gives an event its sequence token.", nameof(token));
-        await table.CommitAsync([await EncodeAsync(streamId, events, requestContext)], CancellationToken.None);
+        var producer = host.GetService<IGrainContextAccessor>()?.GrainContext?.GrainId;
+        var row = await Rows.EncodeAsync(streamId, events, requestContext);
+        try
+        {
+            await Rows.Table.CommitAsync([row], CancellationToken.None);
+        }
+        catch (GrainDbStorageException exception)
+        {
+            throw exception.About(
+                $"Events of {(producer is { } id && !id.IsClient() ? $"grain {id}" : "a client")} for the stream "
+                    + $"{streamId}, of {row.Value?.Bytes.Length} bytes"
+            );
+        }
     }
 
-    /// <summary>Serializes the events at once, and returns their row when its keyspace exists.</summary>
-    public async Task<RowWrite> EncodeAsync<T>(
-        StreamId stream,
-        IEnumerable<T> events,
-        Dictionary<string, object>? context
-    )
+    private QueueReceiver ReceiverOf(QueueId queue)
     {
-        var value = serializer.SerializeToArray(new StoredBatch(stream, [.. events.Cast<object>()], context));
-        await table.PrepareAsync(CancellationToken.None);
-        return table.Put($"{PrefixOf(_mapper.GetQueueForStream(stream))}{Guid.CreateVersion7():N}", value);
-    }
+        if (_halfTaken.TryRemove(queue, out var known))
+            return known;
 
-    private string PrefixOf(QueueId queue) => $"{table.Root}{RowKey.Part(name)}/{queue.GetNumericId()}/";
+        var receiver = _halfTaken[queue] = new(
+            Rows,
+            queue,
+            host.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
+            Math.Max(1, host.GetOptionsByName<SimpleQueueCacheOptions>(name).CacheSize),
+            host.GetOptionsByName<GrainDbStreamOptions>(name).Times,
+            new(Rows.Keys.RowsOf(queue), host.GetRequiredService<ILogger<QueueReceiver>>())
+        );
+        host.GetRequiredService<QueueMetrics>().Add(name, queue, receiver);
+        return receiver;
+    }
 }

@@ -1,169 +1,196 @@
 using System.Diagnostics;
-using System.Threading.Channels;
-using GrainDb.Providers.Rows;
-using Microsoft.Extensions.Logging;
-using Orleans.Serialization;
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Cache;
 using Orleans.Streams;
 
 namespace GrainDb.Providers.Queues;
 
 /// <summary>
-/// Reads one queue: first the rows that it has, by version, and then its changes since that snapshot. After any failure
-/// it scans again. Rows are deleted only after their delivery, so the retention does not matter.
+/// One queue for as long as an agent has it. The agent's calls move rows between the cache and the loops that talk to
+/// the database, and never wait for those.
 /// </summary>
-internal sealed partial class QueueReceiver(
-    RowTable table,
-    string prefix,
-    Serializer serializer,
-    ILogger<QueueReceiver> logger
-) : IQueueAdapterReceiver, IDisposable
+internal sealed class QueueReceiver : IQueueAdapterReceiver, IDisposable
 {
-    private const int ReadAheadBatches = 512;
-    private const int GetsAtOnce = 16;
+    private static readonly TimeSpan ShortestTick = TimeSpan.FromMilliseconds(50);
 
-    private static readonly TimeSpan StuckAfter = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-
-    private readonly Channel<EventBatch> _read = Channel.CreateBounded<EventBatch>(ReadAheadBatches);
-    private readonly QueuePosition _position = new();
-    private readonly List<string> _delivered = [];
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly QueueTimes _times;
+    private readonly QueueLog _log;
+    private readonly SkippedEvents _skipped;
+    private readonly QueueClaim _claim;
+    private readonly QueueReader _reader;
+    private readonly QueueSweeper _sweeper;
+    private readonly ValueLoader _loader;
+    private readonly CancellationTokenSource _stop = new();
+    private Task _loops = Task.CompletedTask;
     private long _pulledAt = Stopwatch.GetTimestamp();
-    private Task _reading = Task.CompletedTask;
-    private string? _problem;
+    private long _reportedAt = Stopwatch.GetTimestamp();
+    private long _tickedAt;
+
+    public QueueReceiver(StreamRows rows, QueueId queue, string cluster, int cacheSize, QueueTimes times, QueueLog log)
+    {
+        (_times, _log, _skipped, Cache, Stopping) = (times, log, new(rows), new(cacheSize), _stop.Token);
+        _claim = new(rows, queue, cluster, times, log);
+        _reader = new(rows, rows.Keys.RowsOf(queue), times, log);
+        _sweeper = new(rows, _claim, _reader);
+        _loader = new(rows, Cache, times, log);
+    }
+
+    public QueueCache Cache { get; }
+
+    public CancellationToken Stopping { get; }
+
+    /// <summary>Null unless this receiver holds the queue.</summary>
+    public (int Rows, DateTimeOffset? Oldest)? Measure() => _claim.IsHeld ? _reader.Measure() : null;
 
     public Task Initialize(TimeSpan timeout)
     {
-        _reading = Task.Run(() =>
-            Task.WhenAll(KeepReadingAsync(_stopping.Token), ReportStandstillAsync(_stopping.Token))
+        _loops = Task.Run(() =>
+            Task.WhenAll(
+                RepeatAsync("write its claim", _claim.StepAsync, PauseAsync),
+                RepeatAsync("be read", WhileHeld(_reader.ReadAsync), _ => Task.CompletedTask),
+                RepeatAsync("delete delivered events", WhileHeld(_sweeper.SweepAsync), _sweeper.WaitAsync),
+                WatchAgentAsync()
+            )
         );
         return Task.CompletedTask;
     }
 
-    public Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount) =>
-        GetQueueMessagesAsync(maxCount, CancellationToken.None);
-
-    public async Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount, CancellationToken cancellationToken)
+    public Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount)
     {
-        await DeleteDeliveredAsync(cancellationToken); // Orleans does not repeat a report that has failed
         Volatile.Write(ref _pulledAt, Stopwatch.GetTimestamp());
-        var batches = new List<IBatchContainer>();
-        while (batches.Count < (maxCount < 0 ? ReadAheadBatches : maxCount) && _read.Reader.TryRead(out var batch))
-            batches.Add(batch);
-        return batches;
-    }
+        Cache.IsPaused = !_claim.IsHeld;
+        if (Cache.IsPaused)
+            return Task.FromResult<IList<IBatchContainer>>([]);
 
-    public Task MessagesDeliveredAsync(IList<IBatchContainer> messages) =>
-        MessagesDeliveredAsync(messages, CancellationToken.None);
-
-    public Task MessagesDeliveredAsync(IList<IBatchContainer> messages, CancellationToken cancellationToken)
-    {
-        _delivered.AddRange(messages.Cast<EventBatch>().Select(batch => batch.Key));
-        return DeleteDeliveredAsync(cancellationToken);
-    }
-
-    public async Task Shutdown(TimeSpan timeout)
-    {
-        await _stopping.CancelAsync();
-        await _reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Dispose();
-    }
-
-    public void Dispose() => _stopping.Dispose();
-
-    private async Task DeleteDeliveredAsync(CancellationToken cancellationToken)
-    {
-        await table.DeleteAsync(_delivered, cancellationToken);
-        _delivered.Clear();
-    }
-
-    /// <summary>Orleans says nothing while it waits for a subscriber that cannot be activated.</summary>
-    private async Task ReportStandstillAsync(CancellationToken stopping)
-    {
-        using var timer = new PeriodicTimer(StuckAfter);
-        while (await timer.WaitForNextTickAsync(stopping))
+        // The agent pulls again at once after an answer with rows, so not every pull may remind it of some.
+        var isTick = Stopwatch.GetElapsedTime(_tickedAt) >= ShortestTick;
+        if (isTick)
         {
-            if (Stopwatch.GetElapsedTime(Volatile.Read(ref _pulledAt)) > StuckAfter)
-                LogStuck(prefix);
-        }
-    }
-
-    private async Task KeepReadingAsync(CancellationToken stopping)
-    {
-        while (true)
-        {
-            try
-            {
-                var snapshot = await ReadBacklogAsync(stopping);
-                await foreach (var row in table.WatchAsync(prefix, snapshot, stopping))
-                    await OfferAsync(row, stopping);
-            }
-            catch (Exception exception)
-                when (exception is not ObjectDisposedException && !stopping.IsCancellationRequested)
-            {
-                if (_problem != exception.Message)
-                    LogWaiting(prefix, _problem = exception.Message);
-                await Task.Delay(RetryPause, stopping);
-            }
-        }
-    }
-
-    /// <summary>Sorts only the keys, because the values of a backlog need not fit into memory.</summary>
-    /// <returns>The snapshot.</returns>
-    private async Task<string> ReadBacklogAsync(CancellationToken stopping)
-    {
-        var (backlog, snapshot) = (new List<(long Version, string Key)>(), "");
-        await foreach (var page in table.ScanAsync(prefix, RowKey.EndOf(prefix), stopping))
-        {
-            backlog.AddRange(page.Rows.Select(row => (RowVersion.ToNumber(row.Version), row.Key)));
-            snapshot = page.Snapshot;
+            _loader.Step(Stopping);
+            foreach (var delivery in Cache.Skipped)
+                delivery.Listing ??= Task.Run(() => ListAsync(delivery), CancellationToken.None);
+            ReportStandstill();
         }
 
-        backlog.RemoveAll(row => _position.HasPassed(row.Version, row.Key));
-        foreach (var some in backlog.OrderBy(row => row.Version).Chunk(GetsAtOnce))
+        for (var left = maxCount < 0 ? Cache.GetMaxAddCount() : maxCount; left > 0; left--)
         {
-            // The queue's former receiver may have delivered some meanwhile.
-            var rows = await Task.WhenAll(some.Select(row => table.GetAsync(row.Key, stopping).AsTask()));
-            foreach (var row in rows.OfType<Row>())
-                await OfferAsync(row, stopping);
+            if (!_reader.Found.TryRead(out var row))
+                break;
+            Cache.Add(row);
         }
 
-        return snapshot;
+        var offers = Cache.Tell(remind: isTick);
+        if (isTick)
+            _tickedAt = Stopwatch.GetTimestamp();
+        return Task.FromResult<IList<IBatchContainer>>(offers);
     }
 
-    private async Task OfferAsync(Row row, CancellationToken stopping)
+    public Task MessagesDeliveredAsync(IList<IBatchContainer> messages)
     {
-        var version = RowVersion.ToNumber(row.Version);
-        if (_position.HasPassed(version, row.Key))
-            return;
-
-        var stored = Decode(row);
-        await _read.Writer.WriteAsync(
-            new(row.Key, stored, _position.Pass(version, row.Key, stored.Events.Count)),
-            stopping
-        );
-        _problem = null;
+        foreach (var offer in messages.Cast<Offer>())
+            _sweeper.Add(offer.Row);
+        return Task.CompletedTask;
     }
 
     /// <summary>
-    /// The queue waits at a row that this silo cannot read. A newer version of the application may know its type.
+    /// The rows that are still in the cache stay stored. Orleans closes all cursors when it stops, and gives up the
+    /// deliveries under way, so neither says anything about them.
     /// </summary>
-    private StoredBatch Decode(Row row)
+    public async Task Shutdown(TimeSpan timeout)
     {
-        try
+        await _stop.CancelAsync();
+        await _loops.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var work in new[] { _sweeper.SweepAsync, _claim.ReleaseAsync })
         {
-            return serializer.Deserialize<StoredBatch>(row.Value.Bytes)
-                ?? throw new InvalidDataException("It is null.");
+            using var limit = new CancellationTokenSource(_times.Farewell);
+            await work(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        catch (Exception exception)
+
+        Dispose();
+    }
+
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _claim.Dispose();
+    }
+
+    private Task PauseAsync(CancellationToken stopping) => Task.Delay(_times.Retry, stopping);
+
+    private Func<CancellationToken, Task> WhileHeld(Func<CancellationToken, Task> work) =>
+        async stopping =>
         {
-            throw new InvalidDataException($"Cannot read the row '{row.Key}': {exception.Message}", exception);
+            await _claim.WaitAsync(stopping);
+            await work(stopping);
+        };
+
+    private async Task RepeatAsync(string what, Func<CancellationToken, Task> work, Func<CancellationToken, Task> wait)
+    {
+        while (true)
+        {
+            await UntilDoneAsync(what, work);
+            await wait(Stopping);
         }
     }
 
-    [LoggerMessage(9710, LogLevel.Warning, "The queue {Queue} is read again: {Reason}")]
-    private partial void LogWaiting(string queue, string reason);
+    private async Task UntilDoneAsync(string what, Func<CancellationToken, Task> work)
+    {
+        while (true)
+        {
+            Stopping.ThrowIfCancellationRequested();
+            try
+            {
+                await work(Stopping);
+                return;
+            }
+            catch (Exception exception)
+                when (exception is not ObjectDisposedException && !Stopping.IsCancellationRequested)
+            {
+                _log.Trouble(what, exception);
+                await PauseAsync(Stopping);
+            }
+        }
+    }
 
-    [LoggerMessage(9711, LogLevel.Warning, "The queue {Queue} has stood still for a minute; does a subscriber fail?")]
-    private partial void LogStuck(string queue);
+    private async Task ListAsync(Delivery delivery)
+    {
+        foreach (var row in delivery.Rows)
+        {
+            var id = StreamKeys.SkipId(row.Key, row.Version, delivery.Subscription);
+            await UntilDoneAsync("list a skipped event", stopping => _skipped.AddAsync(id, row, delivery, stopping));
+            _log.Skipped(delivery.Subscriber, row.Stream, id, delivery.Reason);
+        }
+    }
+
+    private void ReportStandstill()
+    {
+        if (Stopwatch.GetElapsedTime(_reportedAt) < _times.Standstill)
+            return;
+        var waiting = Cache
+            .Deliveries.Where(each => Stopwatch.GetElapsedTime(each.Began) >= _times.Standstill)
+            .ToList();
+        if (waiting.MinBy(each => each.Began) is not { } oldest)
+            return;
+
+        _log.SubscriberStands(
+            oldest.Rows[0].Stream,
+            (long)Stopwatch.GetElapsedTime(oldest.Began).TotalSeconds,
+            oldest.Subscriber,
+            oldest.Subscription,
+            waiting.Count - 1,
+            oldest.Reason
+        );
+        _reportedAt = Stopwatch.GetTimestamp();
+    }
+
+    /// <summary>Orleans 10.4 reads no queue while it cannot register as the producer of one of its streams.</summary>
+    private async Task WatchAgentAsync()
+    {
+        using var timer = new PeriodicTimer(_times.Standstill);
+        while (await timer.WaitForNextTickAsync(Stopping))
+        {
+            if (Stopwatch.GetElapsedTime(Volatile.Read(ref _pulledAt)) > _times.Standstill)
+                _log.AgentStands();
+        }
+    }
 }

@@ -1,3 +1,5 @@
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Calls;
 using GrainDb.Providers.Queues;
 using GrainDb.Providers.Registration;
 using Microsoft.Extensions.Configuration;
@@ -26,12 +28,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
         if (IsAdded(silo.Services, name))
             return options;
 
-        // Orleans would skip an event that it could not deliver for a minute.
-        silo.AddPersistentStreams(name, Create, streams =>
-            streams.ConfigurePullingAgent(agent =>
-                agent.Configure(each => each.MaxEventDeliveryTime = Timeout.InfiniteTimeSpan)
-            )
-        );
+        AddAgents(silo, name);
         if (
             !silo.Configuration.GetSection($"Orleans:GrainStorage:{Subscriptions}").Exists()
             && !silo.Services.Any(service =>
@@ -57,7 +54,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         var options = AddOptions(client.Services, name);
         if (!IsAdded(client.Services, name))
-            client.AddPersistentStreams(name, Create, _ => { });
+            client.AddPersistentStreams(name, CreateOnClient, _ => { });
         return options;
     }
 
@@ -66,6 +63,38 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
 
     public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection) =>
         Add(builder, name!).ReadFrom(configurationSection);
+
+    private static void AddAgents(ISiloBuilder silo, string name)
+    {
+        var services = silo.Services;
+        if (!services.Any(service => service.ServiceType == typeof(AgentCalls)))
+        {
+            services.AddMetrics().AddSingleton<QueueMetrics>().AddSingleton<AgentCalls>();
+            services.Insert(
+                0,
+                ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(host => host.GetRequiredService<AgentCalls>())
+            );
+        }
+
+        // Orleans would skip an event that it could not deliver for a minute.
+        silo.AddPersistentStreams(name, Create, streams =>
+            streams.ConfigurePullingAgent(agent =>
+                agent
+                    .Configure(each => each.MaxEventDeliveryTime = Timeout.InfiniteTimeSpan)
+                    .PostConfigure(StartAtLatest)
+            )
+        );
+    }
+
+    /// <summary>
+    /// Orleans 10.4 can start new subscribers at the oldest event in the cache, and faults them if the cache has no
+    /// method for that. The Orleans that this package is built on has neither the option nor the method.
+    /// </summary>
+    private static void StartAtLatest(StreamPullingAgentOptions options)
+    {
+        if (typeof(StreamPullingAgentOptions).GetProperty("InitialSubscriptionStartPosition") is { } position)
+            position.SetValue(options, Enum.Parse(position.PropertyType, "Latest"));
+    }
 
     private static bool IsAdded(IServiceCollection services, string name) =>
         services.Any(service =>
@@ -76,16 +105,23 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         services.TryAddSingleton<Databases>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, SubscriberCalls>());
+        services.TryAddKeyedSingleton<ISkippedEvents>(name, (host, _) =>
+            new SkippedEvents(((QueueAdapter)host.GetRequiredKeyedService<IQueueAdapterFactory>(name)).Rows)
+        );
         return services.AddOptions<GrainDbStreamOptions>(name);
     }
 
-    private static QueueAdapter Create(IServiceProvider host, string name) =>
-        new(
-            name,
-            host.GetRequiredService<Databases>()
-                .Open($"streams '{name}'", host.GetOptionsByName<GrainDbStreamOptions>(name)),
-            host.GetRequiredService<Serializer>(),
-            host.GetOptionsByName<SimpleQueueCacheOptions>(name),
-            host.GetRequiredService<ILoggerFactory>()
-        );
+    private static QueueAdapter Create(IServiceProvider host, string name)
+    {
+        var table = host.GetRequiredService<Databases>()
+            .Open($"streams '{name}'", host.GetOptionsByName<GrainDbStreamOptions>(name));
+        return new(name, new StreamRows(name, table, host.GetRequiredService<Serializer>()), host);
+    }
+
+    /// <summary>A client subscribes through the silos, so it needs the database only to publish.</summary>
+    private static QueueAdapter CreateOnClient(IServiceProvider host, string name) =>
+        host.GetOptionsByName<GrainDbStreamOptions>(name) is { ConnectionString: null, Client: null }
+            ? new(name, rows: null, host)
+            : Create(host, name);
 }

@@ -19,6 +19,7 @@ public sealed class FolderTests
     [InlineData("Client")]
     [InlineData("Membership")]
     [InlineData("Orleans")]
+    [InlineData("Streaming")]
     public void Each_folder_uses_only_those_that_the_architecture_lists_below_it(string project)
     {
         var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));
@@ -26,7 +27,7 @@ public sealed class FolderTests
 
         Assert.NotEmpty(uses.All);
         // A library's public types lie in its root for their namespace. They use its folders, which use them.
-        if (project is not ("Client" or "Orleans"))
+        if (project is not ("Client" or "Orleans" or "Streaming"))
             Assert.True(uses.FindCycle() is [], string.Join('\n', uses.FindCycle()));
         Assert.Equal(uses.Folders.Order(StringComparer.Ordinal), rows.Keys.Order(StringComparer.Ordinal));
         string[] upwards =

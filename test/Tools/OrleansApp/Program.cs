@@ -1,8 +1,10 @@
 // An Orleans application for the fault tests of the providers and for deploy/compare-providers.sh.
 using System.Net;
 using GrainDb.OrleansApp;
+using GrainDb.Providers;
 using GrainDb.Server;
 using Orleans.Configuration;
+using Orleans.Streams;
 
 var builder = WebApplication.CreateSlimBuilder(args);
 var settings = builder.Configuration;
@@ -41,6 +43,17 @@ builder.UseOrleans(silo =>
         .Configure<ClusterMembershipOptions>(options =>
             (options.ProbeTimeout, options.MaxProbeTimeout) = (TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3))
         );
+    if (!settings.GetValue<bool>("Subscribers"))
+        return;
+
+    if (settings["DeliberateError"] is { } error)
+        AppContext.SetSwitch(error, isEnabled: true);
+    silo.AddGrainDbStreams(Subscriber.Streams, options => options.ConnectionString = connection)
+        .Configure<SiloMessagingOptions>(options => options.ResponseTimeout = Subscriber.ResponseTimeout)
+        .Services.Configure<SimpleQueueCacheOptions>(Subscriber.Streams, cache => cache.CacheSize = 8)
+        .Configure<StreamPullingAgentOptions>(Subscriber.Streams, agent =>
+            agent.MaxEventDeliveryTime = 2 * Subscriber.ResponseTimeout
+        );
 });
 
 var app = builder.Build();
@@ -59,9 +72,37 @@ app.MapPost("/counters/{id}/{operation:long}", (string id, long operation, bool 
 app.MapPost("/counters/{id}/reminder", (string id) => grains.GetGrain<ICounter>(id).RemindAsync());
 app.MapGet("/counters/{id}", (string id) => AnswerAsync(grains.GetGrain<ICounter>(id).ReadAsync()));
 app.MapGet("/listeners/{id}", (string id) => AnswerAsync(grains.GetGrain<IListener>(id).ReadAsync()));
+app.MapPost("/numbers/{stream}/{number:long}", (string stream, long number) =>
+    app
+        .Services.GetRequiredKeyedService<IStreamProvider>(Subscriber.Streams)
+        .GetStream<long>(Subscriber.Streams, stream)
+        .OnNextAsync(number)
+);
+app.MapPost("/subscribers/{id}/join", (string id, string stream, int seed, int busy) =>
+    AnswerAsync(grains.GetGrain<ISubscriber>(id).JoinAsync(stream, seed, TimeSpan.FromMilliseconds(busy)))
+);
+app.MapPost("/subscribers/{id}/leave", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).LeaveAsync()));
+app.MapGet("/subscribers/{id}", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).ReadAsync()));
+app.MapGet("/skipped", (CancellationToken aborted) => ListSkippedAsync(app.Services, aborted));
 using var load = new Load(grains, settings);
 app.MapPost("/load/{work}", load.RunAsync);
 await app.RunAsync();
+
+static async Task<Dictionary<string, List<long>>> ListSkippedAsync(IServiceProvider silo, CancellationToken aborted)
+{
+    var (skipped, bySubscriber) = (
+        silo.GetRequiredKeyedService<ISkippedEvents>(Subscriber.Streams),
+        new Dictionary<string, List<long>>(StringComparer.Ordinal)
+    );
+    await foreach (var each in skipped.ListAsync(aborted))
+    {
+        var subscriber = each.Subscriber.Key.ToString();
+        bySubscriber.TryAdd(subscriber, []);
+        bySubscriber[subscriber].AddRange((await skipped.ReadAsync(each.Id, aborted))!.Cast<long>());
+    }
+
+    return bySubscriber;
+}
 
 static async Task<IResult> AnswerAsync<T>(Task<T> call)
 {

@@ -1,13 +1,9 @@
-using GrainDb.Providers.Queues;
-using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Serialization;
 using Orleans.Storage;
-using Orleans.Streams;
 using Xunit;
 
-namespace GrainDb.Providers.Tests;
+namespace GrainDb.Providers.Tests.Streams;
 
-public sealed class StreamTests(Hosts hosts)
+public sealed class OutboxTests(Hosts hosts)
 {
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task Events_come_in_order_and_only_with_their_states(Way way)
@@ -63,55 +59,5 @@ public sealed class StreamTests(Hosts hosts)
 
         foreach (var provider in new[] { "Default", "old" })
             await Slot.In(hosts[Way.Network], provider, grain.GetGrainId()).AssertStoredAsync(null);
-    }
-
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
-    public async Task The_next_receiver_gets_what_was_not_delivered_in_the_order_of_commits(Way way)
-    {
-        var (table, stream) = (hosts.NewTable(way), StreamId.Create("any", "one"));
-        var queues = new QueueAdapter(
-            "q",
-            table,
-            hosts[way].GetRequiredService<Serializer>(),
-            new(),
-            NullLoggerFactory.Instance
-        );
-        var rows = await Task.WhenAll(
-            Enumerable.Range(0, 40).Select(number => queues.EncodeAsync(stream, [number], null))
-        );
-        foreach (var row in rows.Reverse())
-            await table.CommitAsync([row], Token);
-
-        Assert.Equal(Enumerable.Range(30, 10).Reverse(), await ReceiveAsync(10));
-        Assert.Equal(Enumerable.Range(0, 30).Reverse(), await ReceiveAsync(30));
-        Assert.Empty(await table.ListAsync(table.Root, Token));
-
-        async Task<IEnumerable<int>> ReceiveAsync(int count)
-        {
-            var receiver = queues.CreateReceiver(queues.GetStreamQueueMapper().GetQueueForStream(stream));
-            await receiver.Initialize(Hanging.Limit, Token);
-            var batches = new List<IBatchContainer>();
-            using var limit = new CancellationTokenSource(Hanging.Limit);
-            using var pull = new PeriodicTimer(TimeSpan.FromMilliseconds(10)); // as Orleans' agent does
-            while (batches.Count < count && await pull.WaitForNextTickAsync(limit.Token))
-                batches.AddRange(await receiver.GetQueueMessagesAsync(count - batches.Count, Token));
-            await receiver.MessagesDeliveredAsync(batches, Token);
-            await receiver.Shutdown(Hanging.Limit, Token);
-            return batches.SelectMany(batch => batch.GetEvents<int>()).Select(each => each.Item1);
-        }
-    }
-
-    [Fact]
-    public void Rows_of_one_version_get_growing_tokens_and_each_is_passed_once()
-    {
-        var position = new QueuePosition();
-        Assert.Equal(new(5, 0), position.Pass(5, "b", events: 3));
-        Assert.Equal(
-            (true, true, false),
-            (position.HasPassed(4, "z"), position.HasPassed(5, "b"), position.HasPassed(5, "a"))
-        );
-        Assert.Equal(new(5, 3), position.Pass(5, "a", events: 0));
-        Assert.Equal(new(5, 4), position.Pass(5, "c", events: 1));
-        Assert.Equal(new(6, 0), position.Pass(6, "d", events: 1));
     }
 }

@@ -1,0 +1,18 @@
+using System.Collections;
+
+namespace GrainDb.Providers.Storage;
+
+/// <summary>
+/// The state in which Orleans keeps the subscribers of one stream. It also writes the stream's producer there, and
+/// delivers nothing until that succeeds. So a write that adds no subscriber must fit, if need be compressed.
+/// </summary>
+internal static class Subscriptions
+{
+    /// <summary>The class is private to Orleans.</summary>
+    public static bool Are<T>(T state) => state is not null && typeof(T).FullName == "Orleans.Streams.PubSubGrainState";
+
+    public static int Count(object state) =>
+        state.GetType().GetProperty("Consumers")?.GetValue(state) is IEnumerable subscribers
+            ? subscribers.Cast<object>().Count()
+            : throw new NotSupportedException("This version of Orleans needs a newer GrainDb.Orleans.");
+}

@@ -1,0 +1,57 @@
+using Orleans.Providers.Streams.Common;
+using Orleans.Streams;
+
+namespace GrainDb.Providers.Batches;
+
+/// <summary>A row in one call to one subscriber.</summary>
+/// <param name="Key">The row's key.</param>
+/// <param name="Stored">Its value.</param>
+/// <param name="SequenceToken">The token of its first event.</param>
+[GenerateSerializer, Alias("graindb.event-batch")]
+internal sealed record EventBatch(
+    [property: Id(0)] string Key,
+    [property: Id(1)] StoredBatch Stored,
+    [property: Id(2)] StreamSequenceToken SequenceToken
+) : IBatchContainer
+{
+    public StreamId StreamId => Stored.Stream;
+
+    /// <summary>How many of the events this activation has handled in earlier calls. They are left out.</summary>
+    public int Handled { get; set; }
+
+    /// <summary>The index of the event that was given out last, until its taker asks for the next one.</summary>
+    public int? InHandler { get; private set; }
+
+    /// <summary>The batches of a call. With <c>BatchContainerBatchSize</c>, Orleans sends several at once.</summary>
+    public static List<T> PartsOf<T>(object? argument) =>
+        argument switch
+        {
+            T one => [one],
+            IBatchContainerBatch several => [.. several.BatchContainers.OfType<T>()],
+            _ => [],
+        };
+
+    public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
+    {
+        foreach (var (index, item) in Stored.Events.Index().Skip(Handled))
+        {
+            if (item is not T && (item is not null || default(T) is not null))
+                continue;
+            InHandler = index;
+            yield return new(
+                (T)item!,
+                new EventSequenceTokenV2(SequenceToken.SequenceNumber, SequenceToken.EventIndex + index)
+            );
+        }
+
+        InHandler = null;
+    }
+
+    public bool ImportRequestContext()
+    {
+        if (Stored.Context is not { Count: > 0 } context)
+            return false;
+        RequestContextExtensions.Import(context);
+        return true;
+    }
+}

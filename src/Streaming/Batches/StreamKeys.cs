@@ -1,0 +1,51 @@
+using GrainDb.Providers.Rows;
+using Orleans.Configuration;
+using Orleans.Streams;
+
+namespace GrainDb.Providers.Batches;
+
+/// <summary>The keys of one stream provider (docs/formats/orleans.md).</summary>
+internal sealed class StreamKeys(string root, string provider)
+{
+    /// <summary>Stored keys name their queue, so this never changes.</summary>
+    private const int Queues = 8;
+
+    private const int GuidDigits = 32;
+
+    private readonly string _prefix = $"{root}{RowKey.Part(provider)}/";
+    private readonly HashRingBasedStreamQueueMapper _mapper = MapperOf(provider);
+
+    public string Claims => $"{_prefix}claims/";
+
+    public string Skipped => $"{_prefix}skipped/";
+
+    public static HashRingBasedStreamQueueMapper MapperOf(string provider) =>
+        new(new HashRingStreamQueueMapperOptions { TotalQueueCount = Queues }, provider);
+
+    /// <summary>
+    /// The id of the skipped event that a row repeats; null for a row that a producer has written.
+    /// </summary>
+    public static string? RepeatedBy(string key) =>
+        key.LastIndexOf('.') is var dot && dot > key.LastIndexOf('/') ? key[(dot + 1)..] : null;
+
+    /// <summary>Ids are in the order of the commits, and skipping a row twice gives the same one.</summary>
+    public static string SkipId(string key, long version, Guid subscription) =>
+        RepeatedBy(key) ?? $"{version:x16}-{key[(key.LastIndexOf('/') + 1)..]}-{subscription:N}";
+
+    /// <summary>A repeated event is only for the subscription that has missed it.</summary>
+    public static bool IsFor(string key, Guid subscription) =>
+        RepeatedBy(key) is not { Length: > GuidDigits } id
+        || (Guid.TryParseExact(id.AsSpan(^GuidDigits..), "N", out var missed) && missed == subscription);
+
+    public string RowsOf(QueueId queue) => $"{_prefix}{queue.GetNumericId()}/";
+
+    public string ClaimOf(QueueId queue) => $"{Claims}{queue.GetNumericId()}";
+
+    public string NewRow(StreamId stream) => $"{RowsOf(_mapper.GetQueueForStream(stream))}{Guid.CreateVersion7():N}";
+
+    public string NewRepetition(StreamId stream, string skipId) => $"{NewRow(stream)}.{skipId}";
+
+    public string SkipOf(string skipId) => Skipped + RowKey.Part(skipId);
+
+    public string SkippedValueOf(string skipId) => $"{_prefix}skipped-values/{RowKey.Part(skipId)}";
+}

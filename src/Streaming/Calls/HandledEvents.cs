@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using GrainDb.Providers.Batches;
+
+namespace GrainDb.Providers.Calls;
+
+/// <summary>What one subscription of one activation has handled of its last delivery.</summary>
+internal sealed class HandledEvents
+{
+    /// <summary>Far more than Orleans' longest pause between two attempts.</summary>
+    private static readonly TimeSpan RememberedFor = TimeSpan.FromMinutes(10);
+
+    /// <summary>For the key of each row, how many of its events are handled.</summary>
+    private Dictionary<string, int> _counts = [];
+    private Task _call = Task.CompletedTask;
+    private long _endedAt;
+
+    public bool IsOld => _call.IsCompleted && Stopwatch.GetElapsedTime(_endedAt) > RememberedFor;
+
+    public async Task DeliverAsync(IIncomingGrainCallContext context, List<EventBatch> batches)
+    {
+        // In a reentrant grain, the repetition arrives while the handler still runs.
+        while (!_call.IsCompleted && _counts.ContainsKey(batches[0].Key))
+            await _call.ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+            );
+
+        foreach (var batch in batches)
+            batch.Handled = _counts.GetValueOrDefault(batch.Key);
+        _counts = batches.ToDictionary(batch => batch.Key, batch => batch.Handled, StringComparer.Ordinal);
+        await (_call = CallAsync(context, batches, _counts));
+    }
+
+    private async Task CallAsync(
+        IIncomingGrainCallContext context,
+        List<EventBatch> batches,
+        Dictionary<string, int> counts
+    )
+    {
+        var whole = 0;
+        try
+        {
+            await context.Invoke();
+            whole = context.Result is null ? batches.Count : 0;
+        }
+        catch
+        {
+            // A handler of batches has taken all events before it began, so none is in it, and none counts.
+            if (batches.Find(batch => batch.InHandler is not null) is { } failed)
+                (whole, counts[failed.Key]) = (batches.IndexOf(failed), failed.InHandler!.Value);
+            throw;
+        }
+        finally
+        {
+            foreach (var batch in batches.Take(whole))
+                counts[batch.Key] = batch.Stored.Events.Count;
+            _endedAt = Stopwatch.GetTimestamp();
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Providers.Queues;
+
+/// <summary>What the parts of one queue's receiver log.</summary>
+internal sealed partial class QueueLog(string queue, ILogger logger)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, long> _troubledAt = new(StringComparer.Ordinal);
+
+    /// <summary>Work that fails is repeated every second, so each kind is logged only once a minute.</summary>
+    public void Trouble(string work, Exception exception)
+    {
+        lock (_gate)
+        {
+            var time = TimeProvider.System;
+            if (_troubledAt.TryGetValue(work, out var last) && time.GetElapsedTime(last) < TimeSpan.FromMinutes(1))
+                return;
+            _troubledAt[work] = time.GetTimestamp();
+        }
+
+        LogTrouble(queue, work, exception.Message);
+    }
+
+    public void AgentStands() => LogAgentStands(queue);
+
+    public void HeldBy(string cluster) => LogHeldBy(queue, cluster);
+
+    [LoggerMessage(
+        9711,
+        LogLevel.Warning,
+        "The stream {Stream} has waited {Seconds} s for its subscriber {Subscriber} (subscription {Subscription}), and "
+            + "{Others} other deliveries of its queue wait too. The last attempt: {Reason}"
+    )]
+    public partial void SubscriberStands(
+        StreamId stream,
+        long seconds,
+        GrainId subscriber,
+        Guid subscription,
+        int others,
+        string reason
+    );
+
+    [LoggerMessage(
+        9713,
+        LogLevel.Warning,
+        "The subscriber {Subscriber} of the stream {Stream} has missed the skipped event {Id}: {Reason}"
+    )]
+    public partial void Skipped(GrainId subscriber, StreamId stream, string id, string reason);
+
+    [LoggerMessage(9710, LogLevel.Warning, "The queue {Queue} cannot {Work}, and tries again: {Reason}")]
+    private partial void LogTrouble(string queue, string work, string reason);
+
+    [LoggerMessage(
+        9712,
+        LogLevel.Warning,
+        "Orleans has not read the queue {Queue} for a minute; can it read and write the subscriptions in PubSubStore?"
+    )]
+    private partial void LogAgentStands(string queue);
+
+    [LoggerMessage(9714, LogLevel.Warning, "The queue {Queue} waits, because a silo of the cluster {Cluster} holds it")]
+    private partial void LogHeldBy(string queue, string cluster);
+}

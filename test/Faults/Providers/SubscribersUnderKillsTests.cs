@@ -1,0 +1,237 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using GrainDb.Faults.Clusters;
+using GrainDb.OrleansApp;
+using Xunit;
+
+namespace GrainDb.Faults.Providers;
+
+/// <summary>
+/// Three silos on a server. Subscribers join, leave, stay busy, outlast <c>ResponseTimeout</c> and throw, while silos
+/// are killed. One never takes an event. The seed decides all that, but not how the processes interleave.
+/// </summary>
+public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyncDisposable
+{
+    private const int Streams = 12;
+    private const int MostSubscribers = 30;
+
+    private readonly TemporaryDirectory _data = new();
+    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(40) };
+    private readonly List<AppSilo> _silos = [];
+    private readonly ConcurrentQueue<(int Stream, long Number)> _committed = new();
+    private readonly ConcurrentDictionary<string, Joined> _subscribers = new();
+    private GrainDbProcess? _database;
+    private long _numbers;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [LongFact]
+    public async Task Each_subscriber_gets_its_events_in_order_or_they_are_listed_as_skipped() =>
+        Assert.Empty(await RunAsync(TimeSpan.FromSeconds(Effort.Of(30, 180)), kills: true));
+
+#if DEBUG
+    [LongFact]
+    public async Task A_cache_that_deletes_what_it_drops_is_noticed() =>
+        Assert.Contains(
+            await RunAsync(TimeSpan.FromSeconds(25), kills: false, "DeliberateError=GrainDb.FinishesDroppedRows"),
+            fault => fault.Contains("has lost", StringComparison.Ordinal)
+        );
+#endif
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var silo in _silos)
+        {
+            await silo.DisposeAsync();
+            if (TestContext.Current.TestState?.Result == TestResult.Failed)
+                TestContext.Current.AddAttachment($"{silo.Name}.log", silo.Log);
+        }
+
+        if (_database is not null)
+            await _database.DisposeAsync();
+        _http.Dispose();
+        _data.Dispose();
+    }
+
+    private async Task<List<string>> RunAsync(TimeSpan duration, bool kills, params string[] settings)
+    {
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
+        _database = GrainDbProcess.Start(_data.Path, "--data", _data["db"], "--nodes", "1", "--http", url);
+        await _database.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, Token);
+        foreach (var name in new[] { "a", "b", "c" })
+        {
+            _silos.Add(new(name, ["Provider=graindb", $"Connection={url}", "Subscribers=true", .. settings]));
+            await _silos[^1].StartAsync();
+            await _silos[^1].ReadyAsync();
+        }
+
+        var random = new Random(Effort.FirstSeed);
+        await UntilAsync(() => PostAsync(0, $"subscribers/broken/join?stream=0&seed={Subscriber.Broken}&busy=0"));
+        for (var stream = 0; stream < Streams; stream++)
+            await JoinAsync(random.Next(), stream);
+
+        using var enough = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        enough.CancelAfter(duration);
+        await Task.WhenAll([
+            .. Enumerable.Range(0, Streams).Select(stream => PublishAsync(stream, enough.Token)),
+            ComeAndGoAsync(new(random.Next()), enough.Token),
+            kills ? KillAsync(new(random.Next()), enough.Token) : Task.CompletedTask,
+        ]);
+        return await CheckAsync();
+    }
+
+    private async Task PublishAsync(int stream, CancellationToken enough)
+    {
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (!enough.IsCancellationRequested && await pace.WaitForNextTickAsync(Token))
+            await PublishOneAsync(stream);
+    }
+
+    private async Task<bool> PublishOneAsync(int stream)
+    {
+        var number = Interlocked.Increment(ref _numbers);
+        if (!await PostAsync((int)(number % 3), $"numbers/{stream}/{number}"))
+            return false;
+        _committed.Enqueue((stream, number));
+        return true;
+    }
+
+    private async Task ComeAndGoAsync(Random random, CancellationToken enough)
+    {
+        var calls = new List<Task>();
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(700));
+        while (!enough.IsCancellationRequested && await pace.WaitForNextTickAsync(Token))
+        {
+            var (seed, stream, place) = (random.Next(), random.Next(Streams), random.Next(2 * MostSubscribers));
+            var staying = _subscribers.Where(each => !each.Value.Leaves).OrderBy(each => each.Value.After).ToList();
+            if (place < staying.Count || staying.Count >= MostSubscribers)
+            {
+                var (name, joined) = staying[place % staying.Count];
+                _subscribers[name] = joined with { Leaves = true };
+                calls.Add(PostAsync(seed % 3, $"subscribers/{name}/leave"));
+            }
+            else
+                calls.Add(JoinAsync(seed, stream));
+        }
+
+        await Task.WhenAll(calls);
+    }
+
+    /// <summary>A subscriber whose call fails may be subscribed all the same, and nothing is expected of it.</summary>
+    private async Task JoinAsync(int seed, int stream)
+    {
+        if (
+            await PostAsync(seed % 3, $"subscribers/{seed}/join?stream={stream}&seed={seed}&busy={seed / 3 % 3 * 2000}")
+        )
+            _subscribers[$"{seed}"] = new(stream, Volatile.Read(ref _numbers), Leaves: false);
+    }
+
+    private async Task KillAsync(Random random, CancellationToken enough)
+    {
+        using var pace = new PeriodicTimer(TimeSpan.FromSeconds(20));
+        while (await pace.WaitForNextTickAsync(Token) && !enough.IsCancellationRequested)
+        {
+            var (place, fault) = (random.Next(3), random.Next(4));
+            var (silo, other) = (_silos[place], (place + 1) % 3);
+            output.WriteLine($"{DateTime.Now:T}: fault {fault} of {silo.Name}, after {_committed.Count} events");
+            Action[] faults = [silo.Process.Kill, silo.Process.Kill, silo.Process.Pause, silo.Process.Terminate];
+            faults[fault]();
+            if (fault > 0)
+                await UntilAsync(async () => (await GetAsync<string[]>(other, "silos")).Length < 3);
+            if (fault == 2)
+                silo.Process.Resume(); // its agents run on until it learns of its death
+            await silo.Process.ExitAsync(Token);
+            await silo.StartAsync();
+            await silo.ReadyAsync();
+        }
+    }
+
+    private async Task<List<string>> CheckAsync()
+    {
+        for (var stream = 0; stream < Streams; stream++)
+            await UntilAsync(() => PublishOneAsync(stream));
+        var committed = _committed.ToLookup(each => each.Stream, each => each.Number);
+        var (faults, expectedInAll, skipped) = (new List<string>(), 0, new Dictionary<string, List<long>>());
+        foreach (var (name, (stream, after, leaves)) in _subscribers)
+        {
+            List<long> heard = [];
+            var last = committed[stream].Last();
+            await UntilAsync(async () =>
+            {
+                heard = await GetAsync<List<long>>(0, $"subscribers/{name}");
+                if (leaves || heard.Contains(last))
+                    return true;
+                skipped = await GetAsync<Dictionary<string, List<long>>>(0, "skipped");
+                return skipped.GetValueOrDefault(name, []).Contains(last);
+            });
+            heard = await GetAsync<List<long>>(0, $"subscribers/{name}");
+            skipped = await GetAsync<Dictionary<string, List<long>>>(0, "skipped");
+
+            // One that has left need not get what came after its last event.
+            var expected = committed[stream]
+                .Where(each => each > after)
+                .Except(skipped.GetValueOrDefault(name, []))
+                .ToList();
+            var until = leaves ? heard.Intersect(expected).DefaultIfEmpty().Max() : last;
+            expected.RemoveAll(each => each > until);
+            expectedInAll += expected.Count;
+            if (expected.Except(heard).ToList() is { Count: > 0 } lost)
+                faults.Add($"{name} has lost {string.Join(' ', lost)} of stream {stream}");
+            else if (!heard.Intersect(expected).SequenceEqual(expected))
+                faults.Add($"{name} got stream {stream} in the order {string.Join(' ', heard)}");
+        }
+
+        output.WriteLine(
+            $"seed {Effort.FirstSeed}: {_committed.Count} events, {_subscribers.Count} subscribers, {expectedInAll} "
+                + $"deliveries, {skipped.Sum(each => each.Value.Count)} skipped\n{string.Join('\n', faults)}"
+        );
+        Assert.True(expectedInAll > 100 && skipped.ContainsKey("broken"));
+        return faults;
+    }
+
+    private async Task<bool> PostAsync(int silo, string path)
+    {
+        try
+        {
+            using var answer = await _http.PostAsync($"{_silos[silo].Url}/{path}", null, Token);
+            return answer.IsSuccessStatusCode;
+        }
+        catch (Exception exception) when (NoAnswer.Is(exception, Token))
+        {
+            return false;
+        }
+    }
+
+    private async Task<T> GetAsync<T>(int silo, string path)
+        where T : class
+    {
+        T? found = null;
+        await UntilAsync(async () =>
+        {
+            try
+            {
+                return (found = await _http.GetFromJsonAsync<T>($"{_silos[silo].Url}/{path}", Token)) is not null;
+            }
+            catch (Exception exception) when (NoAnswer.Is(exception, Token))
+            {
+                return false;
+            }
+        });
+        return found!;
+    }
+
+    private static async Task UntilAsync(Func<Task<bool>> isDone)
+    {
+        var clock = Stopwatch.StartNew();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (!await isDone() && await timer.WaitForNextTickAsync(Token))
+            Assert.True(clock.Elapsed < Hanging.Limit, "waited in vain");
+    }
+
+    /// <param name="Stream">Its stream.</param>
+    /// <param name="After">Events with higher numbers were published after it had subscribed.</param>
+    /// <param name="Leaves">It was told to unsubscribe.</param>
+    private sealed record Joined(int Stream, long After, bool Leaves);
+}

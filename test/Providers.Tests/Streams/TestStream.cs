@@ -1,0 +1,42 @@
+using Orleans.Streams;
+using Xunit;
+
+namespace GrainDb.Providers.Tests.Streams;
+
+/// <summary>A new stream of a silo, with the subscribers that a test gives it.</summary>
+internal sealed class TestStream(IServiceProvider silo, string provider = "events", string? key = null)
+{
+    public string Key { get; } = key ?? NewName();
+
+    public Handlers Handlers { get; } = silo.GetRequiredService<Handlers>();
+
+    public IAsyncStream<object> Events => TestStreams.Of(silo, provider, Key);
+
+    public static string[] Numbers(int count) => [.. Enumerable.Range(1, count).Select(number => $"{number}")];
+
+    public TestStream Neighbour() => new(silo, provider, TestStreams.NeighbourOf(provider, Key));
+
+    public ISubscriberGrain Grain(string name) =>
+        silo.GetRequiredService<IGrainFactory>().GetGrain<IPlainSubscriber>(name);
+
+    /// <returns>The subscriber's name.</returns>
+    public async Task<string> SubscribeAsync(Func<object, Task>? handler = null, string? name = null)
+    {
+        name ??= NewName();
+        if (handler is not null)
+            Handlers.OnEvent[name] = handler;
+        await Grain(name).SubscribeAsync(provider, Key);
+        return name;
+    }
+
+    public async Task PublishAsync(params object[] events)
+    {
+        foreach (var each in events)
+            await Events.OnNextAsync(each);
+    }
+
+    public async Task AssertHeardAsync(string subscriber, params string[] events) =>
+        Assert.Equal(events, await silo.GetRequiredService<Heard>().TakeAsync(subscriber, events.Length));
+
+    public Task DrainedAsync() => TestStreams.DrainedAsync(silo, provider, Key);
+}
