@@ -19,7 +19,8 @@ internal static class AdminRoutes
             .WithSummary("Collect old versions now")
             .WithDescription(
                 "Removes versions that are older than their keyspace's retention now, "
-                    + "instead of at the next scheduled time."
+                    + "instead of at the next scheduled time, and erases them from the files. "
+                    + "It takes the strong ranges that are in memory, and waits for their leaders."
             )
             .WithHeader(KeyRequest.TimeoutHeader, "Time limit: 60s by default, and at most.")
             .WithAnswer(StatusCodes.Status202Accepted, "The versions are removed.", typeof(GarbageCollected))

@@ -44,6 +44,9 @@ public sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>False while the node cannot write runs, or something else than tables fills its memory.</summary>
     internal bool IsFlushHelping { get; set; }
 
+    /// <summary>Why the last flush found no room on the disk; null if it did.</summary>
+    internal string? FlushRefusal { get; set; }
+
     /// <summary>The level by the sums alone.</summary>
     internal MemoryLevel CountedLevel => (MemoryLevel)Volatile.Read(ref _level);
 
@@ -142,7 +145,8 @@ public sealed class MemoryGuard(string node, long budgetBytes)
     /// <summary>The refusal of a request because other nodes are full.</summary>
     internal Failure RefusalForPeers(string what, IEnumerable<string> nodes) =>
         Refusal(
-            $"too few replicas of {what} have room: the memory of {string.Join(" and ", nodes)} is full; {Remedies}"
+            $"too few replicas of {what} have room: the memory of {string.Join(" and ", nodes)} is full; "
+                + $"make room on their disks if those are full too, or {Remedies}"
         );
 
     internal Failure Refusal(string detail) =>
@@ -173,7 +177,11 @@ public sealed class MemoryGuard(string node, long budgetBytes)
     private string Describe() =>
         $"the memory of node {node} is full: its data takes {UsedBytes} bytes of a budget of {BudgetBytes}"
         + (_isHeapFull ? ", and the process is near its limit" : "")
-        + $"; {Remedies}";
+        + (
+            FlushRefusal is { } refusal
+                ? $", and cannot be flushed ({refusal}); make room on the disk"
+                : $"; {Remedies}"
+        );
 
     /// <summary>Looks again after each change, because another thread may have changed a sum meanwhile.</summary>
     private void Judge()

@@ -55,7 +55,7 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
             var dropsSpare = IsShortOfMemory && state.Idempotency.HasSpare(overdue);
             if (
                 !(dropsSpare || state.Idempotency.IsDue(overdue) || state.EarlierResults.IsDue(overdue))
-                || leadership.FullReason is not null
+                || leadership.NoRoomReason is not null
             )
                 return;
             var payload = proposals.NewPayload();

@@ -105,6 +105,9 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             ? figures.StatusDetail ?? "the disk is full"
             : null;
 
+    /// <summary>Why writes are refused for lack of room, here or on too many other voters; otherwise null.</summary>
+    public string? NoRoomReason => FullReason ?? Log?.FullQuorumReason;
+
     /// <summary>
     /// Begins the epoch after the election is won. From now on records can be proposed. Requires the gate.
     /// </summary>

@@ -20,8 +20,8 @@ internal sealed class Proposal(Lsn lsn, Timestamp timestamp, KeyWrite[]? writes,
     /// <summary>The writes to apply; null for waiting answers and for records without plain writes.</summary>
     public KeyWrite[]? Writes { get; } = writes;
 
-    /// <summary>The threshold of a <see cref="RangeRecordType.GcThreshold"/> record; otherwise zero.</summary>
-    public Timestamp GcThreshold { get; init; }
+    /// <summary>The threshold of a <see cref="RangeRecordType.GcThreshold"/> record; otherwise null.</summary>
+    public ThresholdRecord? GcThreshold { get; init; }
 
     /// <summary>A transaction record, which is applied from its payload; otherwise null.</summary>
     public TransactionalRecord? Transactional { get; init; }

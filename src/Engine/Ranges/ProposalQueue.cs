@@ -62,6 +62,12 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// </summary>
     public TransactionsAhead Ahead { get; } = new();
 
+    /// <summary>
+    /// Whether a full disk has refused a threshold. It may use the reserve only in a batch of its own, so the next one
+    /// must not meet writes there.
+    /// </summary>
+    public bool WaitsForThreshold { get; set; }
+
     /// <summary>Whether any record is pending.</summary>
     public bool HasRecords => _records > 0;
 
@@ -76,7 +82,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// The record's writes; null for a record that is applied from its payload or changes nothing.
     /// </param>
     /// <param name="result">The answer once the record is committed.</param>
-    /// <param name="gcThreshold">The GC threshold that the record sets; zero for none.</param>
+    /// <param name="gcThreshold">The GC threshold that the record sets; null for none.</param>
     /// <param name="configuration">The configuration in the record; null for none.</param>
     /// <param name="transactional">The transaction record, if it is one.</param>
     /// <param name="logged">The head of the record, if it has a write's id.</param>
@@ -87,12 +93,19 @@ internal sealed class ProposalQueue(Leadership leadership)
         ReadOnlySpan<byte> payload,
         KeyWrite[]? writes,
         WriteResult result,
-        Timestamp gcThreshold = default,
+        ThresholdRecord? gcThreshold = null,
         RangeConfiguration? configuration = null,
         TransactionalRecord? transactional = null,
         LoggedWrite logged = default
     )
     {
+        if (
+            type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
+            && (
+                leadership.Log!.FullQuorumReason is not null || (WaitsForThreshold && leadership.FullReason is not null)
+            )
+        )
+            return null;
         try
         {
             var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
@@ -144,7 +157,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     public Failure RefusalReason() =>
         leadership.Refusal
         ?? (
-            leadership.FullReason is { } full
+            leadership.NoRoomReason is { } full
                 ? leadership.FullDisk(full)
                 : RangeFailures.TryAgain(ErrorCode.Overloaded, $"the write queue of range {leadership.Range} is full")
         );
@@ -295,16 +308,12 @@ internal sealed class ProposalQueue(Leadership leadership)
             ApplyWrite(write, proposal.Timestamp);
         if (!proposal.Logged.Id.IsNone)
             _replica.Transactions.Writes.Apply(proposal.Logged, proposal.Timestamp);
-        if (!proposal.GcThreshold.IsZero)
-        {
-            _replica.Store.Table.SetGcThreshold(proposal.GcThreshold);
-            _replica.Transactions.Expire(proposal.Timestamp);
-        }
-
+        if (proposal.GcThreshold is { } threshold)
+            _replica.RaiseThreshold(threshold, proposal.Timestamp);
         _replica.MarkApplied(
             proposal.Lsn,
             proposal.Timestamp,
-            changed: proposal.Writes is not null || !proposal.GcThreshold.IsZero
+            changed: proposal.Writes is not null || proposal.GcThreshold is not null
         );
     }
 

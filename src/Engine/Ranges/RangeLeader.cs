@@ -153,6 +153,9 @@ public sealed partial class RangeLeader
     /// <summary>Why this node's log is full, although other nodes may have space; null if it is not.</summary>
     public string? FullReason => _leadership.FullReason;
 
+    /// <inheritdoc cref="Leadership.NoRoomReason"/>
+    internal string? NoRoomReason => _leadership.NoRoomReason;
+
     /// <summary>
     /// Returns the oldest transactions that have been prepared for more than a second; null if there are none.
     /// </summary>

@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -14,6 +14,13 @@ namespace GrainDb.Engine.Ranges;
 /// </summary>
 public sealed class VersionRetention
 {
+    /// <summary>
+    /// On a full disk, thresholds are this part of its age apart, so that they do not use its reserve up.
+    /// </summary>
+    private const int RestPart = 8;
+
+    private static readonly TimeSpan LongestRest = TimeSpan.FromHours(1);
+
     private static readonly Epoch FirstEpoch = Epoch.Zero.Next;
 
     /// <summary>
@@ -28,6 +35,9 @@ public sealed class VersionRetention
     private readonly LeaderReader _reader;
     private readonly RangeChangeFeed _changes;
     private readonly RangeReplica _replica;
+
+    // When a threshold first met the full disk. Guarded by the gate.
+    private long? _fullSince;
 
     internal VersionRetention(
         Leadership leadership,
@@ -58,32 +68,73 @@ public sealed class VersionRetention
     /// <exception cref="ArgumentOutOfRangeException"><paramref name="threshold"/> is not in the past.</exception>
     public async Task<Timestamp> RaiseThresholdAsync(Timestamp threshold)
     {
-        Proposal? proposal;
+        await LogAsync(threshold, erases: false);
+        lock (_replica.Gate)
+            return _replica.Store.GcThreshold;
+    }
+
+    /// <summary>
+    /// Does the same, and has all replicas remove their garbage from their files, also if the threshold stays.
+    /// </summary>
+    /// <returns>Why that was not logged; null if it was, or if the range has no threshold yet.</returns>
+    internal Task<Failure?> EraseAsync(Timestamp threshold) => LogAsync(threshold, erases: true);
+
+    /// <summary>Whether the next threshold is due, if they should be an interval apart.</summary>
+    internal bool IsDue(TimeSpan interval)
+    {
+        var time = _leadership.Options.Time;
         lock (_replica.Gate)
         {
-            LastCollected = _leadership.Options.Time.GetTimestamp();
-            threshold = _changes.Bound(KeepVersionsInUse(threshold));
-            if (_leadership.Refusal is not null || threshold <= _replica.Store.GcThreshold || MayMissSnapshots())
-                return _replica.Store.GcThreshold;
+            if (_proposals.WaitsForThreshold)
+                return true;
+            var elapsed = time.GetElapsedTime(LastCollected);
+            return elapsed >= interval
+                && (
+                    _fullSince is not { } since
+                    || _leadership.NoRoomReason is null
+                    || elapsed >= LongestRest
+                    || elapsed >= time.GetElapsedTime(since) / RestPart
+                );
+        }
+    }
+
+    private async Task<Failure?> LogAsync(Timestamp threshold, bool erases)
+    {
+        Proposal? proposal;
+        Failure? refusal;
+        lock (_replica.Gate)
+        {
+            (LastCollected, _proposals.WaitsForThreshold) = (_leadership.Options.Time.GetTimestamp(), false);
+            _fullSince = _leadership.NoRoomReason is null ? null : _fullSince ?? LastCollected;
+            if (_leadership.Refusal is not null)
+                return _leadership.Refusal;
+            var present = _replica.Store.GcThreshold;
+            threshold = MayMissSnapshots()
+                ? present
+                : Timestamp.Later(present, _changes.Bound(KeepVersionsInUse(threshold)));
+            if (threshold.IsZero || (threshold == present && !erases))
+                return null;
             var now = _replica.Clock.Now();
-            if (threshold >= now)
+            if (threshold >= now && threshold > present)
                 throw new ArgumentOutOfRangeException(nameof(threshold), threshold, $"must be below the clock, {now}");
-            Span<byte> payload = stackalloc byte[8];
-            BinaryPrimitives.WriteUInt64LittleEndian(payload, threshold.Value);
+            var record = new ThresholdRecord(threshold, erases);
             proposal = _proposals.Propose(
                 RangeRecordType.GcThreshold,
                 now,
-                payload,
+                record.Encode(),
                 null,
                 ProposalQueue.Done,
-                threshold
+                record
             );
+            refusal = proposal is null ? _proposals.RefusalReason() : null;
+            _proposals.WaitsForThreshold = _leadership.FullReason is not null;
         }
 
         if (proposal is not null)
-            await proposal.Task;
+            refusal = (await proposal.Task).Failure;
         lock (_replica.Gate)
-            return _replica.Store.GcThreshold;
+            _proposals.WaitsForThreshold = refusal is not null && _leadership.FullReason is not null;
+        return refusal;
     }
 
     /// <summary>Whether snapshots or positions may be in use that this leader does not know yet.</summary>

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
@@ -15,21 +14,20 @@ namespace GrainDb.Engine.Replication;
 /// </summary>
 internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDisposable
 {
-    /// <summary>
-    /// How much of a full disk's reserve records may use if a leader's first record is the last of them.
-    /// </summary>
-    private const int ReserveBytes = 4096;
-
     private readonly WriteAheadLog _log = replica.Log;
     private readonly WalBatch _batch = new(); // of the current call
+    private Lsn? _refusedAfter; // the last record before those that a full disk has refused
 
     /// <summary>
     /// Makes the log equal to the sender's from <paramref name="prev"/>, where both agree, to the end of its records.
     /// </summary>
+    /// <param name="prev">The record before them.</param>
+    /// <param name="records">The records.</param>
+    /// <param name="committed">The last record that the sender knows to be committed, if it tells.</param>
     /// <returns>The last record that was sent.</returns>
     /// <exception cref="DiskFullException">Nothing was appended; records that differed may be cut off.</exception>
     /// <exception cref="InvalidDataException">The records contradict what is committed here.</exception>
-    public Lsn Merge(Lsn prev, ReadOnlyMemory<byte> records)
+    public Lsn Merge(Lsn prev, ReadOnlyMemory<byte> records, Lsn committed = default)
     {
         var incoming = LogWindow.EndOf(records, prev);
         if (
@@ -49,7 +47,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         if (!fresh.IsEmpty || ReplicationFaults.TruncateAlways)
             Truncate(at.Next);
         if (!fresh.IsEmpty)
-            Append(fresh, at);
+            Append(fresh, at, committed);
         return incoming.Last;
     }
 
@@ -105,12 +103,16 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         }
     }
 
-    private void Append(ReadOnlyMemory<byte> records, Lsn prev)
+    private void Append(ReadOnlyMemory<byte> records, Lsn prev, Lsn committed)
     {
         _batch.Clear();
         _batch.AddChecked(records.Span);
-        if (MayTakeOfReserve(records))
-            _log.EnsureRoomFromReserve(_batch.RecordBytes);
+
+        // If refused records come again and are still not committed, the others are no quorum for them.
+        var isAwaited = _refusedAfter == prev && committed <= prev;
+        _refusedAfter = prev;
+        _log.Allocate(_batch.RecordBytes, RecordRoom.OfSent(records, isAwaited));
+        _refusedAfter = null;
         _log.Append(_batch);
         applier.Keep(prev.Next, _batch.Last, records);
         foreach (var (lsn, configuration) in LogWindow.Configurations(records))
@@ -120,23 +122,5 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         }
 
         _batch.Clear();
-    }
-
-    /// <summary>
-    /// Whether the replica needs these records to serve reads: the first records of leaders. A replica that was away
-    /// may lack several of them, and little else.
-    /// </summary>
-    private static bool MayTakeOfReserve(ReadOnlyMemory<byte> records)
-    {
-        var mayHoldOthers = records.Length <= ReserveBytes;
-        while (true)
-        {
-            var isStart = WalRecordCodec.TypeOf(records.Span) == RangeRecordType.LeaderStart;
-            if (!isStart && !mayHoldOthers)
-                return false;
-            records = records[LogWindow.SizeOf(records)..];
-            if (records.IsEmpty)
-                return isStart;
-        }
     }
 }

@@ -126,4 +126,10 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
 
     /// <summary>The problem that it reported.</summary>
     public string? Detail { get; set; }
+
+    /// <summary>Whether its last answer said that its log lacks room.</summary>
+    public bool IsDiskFull { get; set; }
+
+    /// <summary>Whether it has refused records for that reason.</summary>
+    public bool LacksRoomForRecords => IsDiskFull && LastOutcome == AppendOutcome.Unable;
 }

@@ -112,19 +112,22 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>Makes sure that the disk has room for an own append.</summary>
-    /// <param name="recordBytes">Bytes of its records.</param>
-    /// <param name="isFirst">
-    /// Whether it is only the first record of a leader. It may use the reserve: without it nobody could read from a
-    /// full disk.
-    /// </param>
-    internal void EnsureRoom(int recordBytes, bool isFirst)
+    internal void EnsureRoom(WalBatch batch)
     {
         lock (_turn)
         {
-            if (isFirst)
-                Replica.Log.EnsureRoomFromReserve(recordBytes);
-            else
-                Replica.Log.EnsureRoom(recordBytes);
+            try
+            {
+                if (RecordRoom.OfOwn(batch) == LogRoom.LeaderStart)
+                    Replica.Log.EnsureRoomFromReserve(batch.RecordBytes);
+                else
+                    Replica.Log.EnsureRoom(batch.RecordBytes);
+            }
+            catch (DiskFullException) when (RecordRoom.OfOwn(batch) == LogRoom.Threshold)
+            {
+                // Only now, because the first attempt also shows when a full disk has room again.
+                Replica.Log.Allocate(batch.RecordBytes, LogRoom.Threshold);
+            }
         }
     }
 
@@ -216,11 +219,11 @@ public sealed partial class ReplicaAcceptor
         Lsn verified;
         try
         {
-            verified = _log.Merge(request.PrevLsn, request.Records);
+            verified = _log.Merge(request.PrevLsn, request.Records, request.CommitLsn);
         }
         catch (DiskFullException exception)
         {
-            return Answer(AppendOutcome.Unable) with { Detail = exception.Message };
+            return Answer(AppendOutcome.Unable) with { Detail = exception.Message, IsDiskFull = true };
         }
         catch (OutOfMemoryException)
         {
@@ -251,6 +254,7 @@ public sealed partial class ReplicaAcceptor
                     : isDamaged ? LayerStack.DamagedDetail
                     : null
                 ),
+            IsDiskFull = full is not null,
             RepairFrom = isDamaged ? log.CheckpointLsn : null,
             Memory =
                 isPaused && (Replica.LacksRoom || !Replica.Options.Memory.IsFlushHelping)

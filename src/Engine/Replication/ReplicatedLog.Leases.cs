@@ -156,6 +156,9 @@ internal sealed partial class ReplicatedLog
     private void RetainLog()
     {
         var bound = _acceptor.Replica.Log.FirstWithin(_options.MaxRetainedBytes);
+
+        // A follower with a full disk is better off with a snapshot that is smaller than the records that it lacks.
+        var boundOfFull = _acceptor.Replica.Log.FirstWithin(_acceptor.Replica.SnapshotBytes);
         lock (_gate)
         {
             if (_ended is not null)
@@ -166,6 +169,7 @@ internal sealed partial class ReplicatedLog
                 if (
                     !peer.IsLost
                     && peer.Next < slowest
+                    && !(peer.LacksRoomForRecords && peer.Next < boundOfFull)
                     && peer.HeardAt != 0
                     && _time.GetElapsedTime(peer.HeardAt) < _options.RetainFor
                 )

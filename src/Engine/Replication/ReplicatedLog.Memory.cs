@@ -3,11 +3,18 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
-/// What followers say of their memory. They cannot refuse what is committed, so their leader refuses for them.
+/// What followers say of memory and disk. They cannot refuse what is committed, so their leader refuses for them.
 /// </summary>
 internal sealed partial class ReplicatedLog
 {
     private volatile MemoryLevel _quorumMemory;
+    private volatile string? _fullQuorumReason;
+
+    /// <summary>
+    /// Which full disks keep a quorum from taking more records; null if none do. A record that was sent all the same
+    /// would stand before the threshold that frees them.
+    /// </summary>
+    public string? FullQuorumReason => _fullQuorumReason;
 
     /// <summary>The lowest level that a quorum does not exceed, if this node is taken to have room.</summary>
     public MemoryLevel QuorumMemory => _quorumMemory;
@@ -39,6 +46,27 @@ internal sealed partial class ReplicatedLog
         peer.Memory = level;
         if (level >= MemoryLevel.Full || _quorumMemory >= MemoryLevel.Full)
             _quorumMemory = JudgeQuorumMemory();
+    }
+
+    /// <summary>Follows <see cref="NoteMemory"/>. Under the lock.</summary>
+    private void NoteDisk(Peer peer, bool isFull)
+    {
+        peer.IsDiskFull = isFull;
+        if (isFull || _fullQuorumReason is not null)
+            _fullQuorumReason = JudgeQuorumDisks();
+    }
+
+    private string? JudgeQuorumDisks()
+    {
+        var full = _configuration
+            .Members.Select(member => _peers.GetValueOrDefault(member.Id))
+            .FirstOrDefault(peer => peer is { IsDiskFull: true });
+        return full is null || Quorum.IsReached(_configuration, TakesRecords)
+            ? null
+            : $"too few of its replicas have room; node {full.Replica.Node}: {full.Detail}";
+
+        bool TakesRecords(Guid id) =>
+            id == _acceptor.Id || _peers.GetValueOrDefault(id) is { IsDiskFull: false, IsSilent: false, IsLost: false };
     }
 
     /// <summary>

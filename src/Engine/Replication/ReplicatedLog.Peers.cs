@@ -102,7 +102,10 @@ internal sealed partial class ReplicatedLog
         }
 
         var prev = new Lsn(peer.Next.Value - 1);
-        if (prev < new Lsn(_start.Value - 1))
+        if (
+            prev < new Lsn(_start.Value - 1)
+            || (peer.LacksRoomForRecords && peer.Next < _acceptor.Replica.Log.FirstLsn)
+        )
             return false;
         var prevEpoch = prev >= _start ? Epoch : _startPrevEpoch;
         var index = _window.IndexOf(peer.Next);
@@ -280,6 +283,7 @@ internal sealed partial class ReplicatedLog
         peer.Detail = answer?.Detail;
         peer.IsSilent = answer is null;
         NoteMemory(peer, answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null);
+        NoteDisk(peer, answer is { IsDiskFull: true });
         if (answer is null)
         {
             peer.Lag.NoteSilence(Needed, _time.GetTimestamp());

@@ -271,7 +271,7 @@ internal sealed partial class ReplicatedLog
         {
             // Before any other replica has it: so a record that the own disk cannot take is refused, and its outcome is
             // certain.
-            _acceptor.EnsureRoom(batch.RecordBytes, isFirst: batch.First == _start && batch.Count == 1);
+            _acceptor.EnsureRoom(batch);
         }
         catch (DiskFullException exception)
         {

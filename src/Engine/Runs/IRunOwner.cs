@@ -20,6 +20,6 @@ internal interface IRunOwner
     void FlushFrozen();
 
     /// <summary>Returns the merge that is due; null if none is. Blocks.</summary>
-    /// <param name="looksForGarbage">Whether it may be a merge of all runs.</param>
+    /// <param name="looksForGarbage">Whether it may be the rewrite of a file.</param>
     RunMerge? BeginMerge(bool looksForGarbage);
 }

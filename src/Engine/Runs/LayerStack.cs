@@ -1,4 +1,5 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Runs;
@@ -13,10 +14,14 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
 
     private readonly HashSet<SortedRun> _merging = [];
     private RunHold _hold = directory.Hold(manifest.Runs);
-    private (Layers? Layers, Timestamp Threshold) _sampled;
     private int _replacements = directory.NamesMoreThan(manifest) ? 1 : 0;
-    private double _liveShare = 1;
+    private volatile RefusedFlush? _refusedFlush;
+    private volatile RefusedMerge? _refusedMerge;
     private bool _isDisposed;
+
+    private sealed record RefusedFlush(Layers Layers, Timestamp Threshold, long NeededBytes);
+
+    private sealed record RefusedMerge(long InputBytes, long NeededBytes);
 
     /// <summary>May be read without the gate, but only the gate keeps its files.</summary>
     public Layers Layers { get; private set; } = new(directory, [], manifest.Runs);
@@ -38,7 +43,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
 
     public bool IsDamaged => Array.Exists(Layers.Runs, directory.IsDamaged);
 
-    public bool IsMergeDue => MergePolicy.Choose(Mergeable) is not [];
+    public bool IsMergeDue => MergePolicy.Choose(Mergeable, long.MaxValue) is not [];
 
     private SortedRun[] Mergeable =>
         Array.FindAll(Layers.Runs, run => !_merging.Contains(run) && !directory.IsDamaged(run));
@@ -71,15 +76,60 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     /// <summary>Versions were erased, so what requests have fetched does not hold any more.</summary>
     public void NoteErased() => Generation = new();
 
-    /// <summary>Null if no table is frozen.</summary>
-    public RunMerge? BeginFlush(Timestamp oldestInTable) =>
-        Layers.Frozen is [] ? null : Begin(new(directory, Layers.Frozen, []), oldestInTable);
+    /// <summary>Writes the frozen tables to a run. Blocks: call it without the gate, and one at a time.</summary>
+    /// <param name="oldestInTable">Tells under the gate from when the active table has versions.</param>
+    /// <param name="freedBytes">The log that a checkpoint deletes afterwards; zero for another flush.</param>
+    /// <exception cref="DiskFullException">The run does not fit.</exception>
+    public void Flush(Func<Timestamp> oldestInTable, long freedBytes)
+    {
+        if (Layers.Frozen is [])
+            return;
+        var room = directory.Room.ForFlush(freedBytes);
+        RunMerge? flush = null;
+        lock (directory.Gate)
+        {
+            var (layers, threshold) = (Layers, Threshold);
+            if (
+                _refusedFlush is not { } last
+                || (last.Layers, last.Threshold) != (layers, threshold)
+                || room >= last.NeededBytes
+            )
+                flush = Begin(
+                    new(directory, layers.Frozen, []),
+                    file: null,
+                    oldestInTable(),
+                    new(room, UsesReserve: true, needed => _refusedFlush = new(layers, threshold, needed))
+                );
+        }
 
-    /// <summary>Null if no merge is due.</summary>
-    public RunMerge? BeginMerge(bool takesAll, Timestamp oldestInTable) =>
-        (takesAll ? Mergeable : MergePolicy.Choose(Mergeable)) is [_, ..] runs
-            ? Begin(new(directory, [], runs), oldestInTable, takesAll)
-            : null;
+        using (flush)
+        {
+            if (flush is not null && flush.Run(progress: null))
+                _refusedFlush = null;
+        }
+
+        directory.Room.NoteFlush(lackingBytes: _refusedFlush?.NeededBytes ?? 0);
+        if (_refusedFlush is { } refused)
+            throw new DiskFullException(directory.Path, $"there is no room for a run of {refused.NeededBytes} bytes");
+    }
+
+    /// <summary>Returns the merge that is due and may fit; null if there is none.</summary>
+    /// <param name="garbage">
+    /// What <see cref="GarbageFinder.FindNext"/> has returned. It comes first, unless runs pile up.
+    /// </param>
+    /// <param name="room">The disk's room.</param>
+    /// <param name="oldestInTable">The active table has no older version.</param>
+    public RunMerge? BeginMerge(RunFile? garbage, FreeRoom room, Timestamp oldestInTable) =>
+        Layers.Runs.Length > MergePolicy.CrowdedRuns
+            ? BeginMergeOfRuns(room, usesReserve: true, oldestInTable) ?? BeginRewrite(garbage, room, oldestInTable)
+            : BeginRewrite(garbage, room, oldestInTable) ?? BeginMergeOfRuns(room, usesReserve: false, oldestInTable);
+
+    /// <summary>The runs without the frozen tables, for a checkpoint whose log has those. Takes the gate.</summary>
+    public (RunManifest Manifest, int Replacements) CaptureRuns()
+    {
+        lock (directory.Gate)
+            return (new(Threshold, Layers.Runs), _replacements);
+    }
 
     /// <summary>What a checkpoint stores. Takes the gate.</summary>
     public (RunManifest Manifest, int Replacements) Capture()
@@ -87,25 +137,11 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         lock (directory.Gate)
         {
             ObjectDisposedException.ThrowIf(Layers.Frozen is not [], this); // only a dropped state is not flushed
-            return (new(Threshold, Layers.Runs), _replacements);
+            return CaptureRuns();
         }
     }
 
     public void EndMerge(Layers inputs) => _merging.ExceptWith(inputs.Runs);
-
-    /// <summary>
-    /// Whether a merge of all runs pays, and fits. Blocks: call it without the gate, and one at a time.
-    /// </summary>
-    public bool HasMuchGarbage(StoreView view, Timestamp threshold)
-    {
-        if (_sampled == (view.Layers, threshold) || threshold < view.Layers.Summary.Oldest || IsDamaged)
-            return false;
-        _liveShare = VersionSamples.FindLiveShare(view, threshold) ?? 1;
-        if (_liveShare < 1)
-            return directory.HasRoom((long)(_liveShare * view.Layers.Runs.Sum(run => run.Bytes)));
-        _sampled = (view.Layers, threshold);
-        return false;
-    }
 
     public void Dispose()
     {
@@ -113,20 +149,50 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         _hold.Dispose();
     }
 
-    private RunMerge Begin(Layers inputs, Timestamp oldestInTable, bool isForGarbage = false)
+    private RunMerge? BeginRewrite(RunFile? file, FreeRoom room, Timestamp oldestInTable)
     {
-        var oldest = new Layers(
-            directory,
-            [.. Layers.Frozen.Except(inputs.Frozen)],
-            [.. Layers.Runs.Except(inputs.Runs)]
+        if (
+            file is null
+            || Array.Find(Layers.Runs, run => run.Files.Contains(file)) is not { } run
+            || _merging.Contains(run)
         )
-            .Summary
-            .Oldest;
-        var merge = new RunMerge(this, inputs, oldest < oldestInTable ? oldest : oldestInTable)
-        {
-            LiveShare = isForGarbage ? _liveShare : 1,
-        };
-        _merging.UnionWith(inputs.Runs);
+            return null;
+        var threshold = Threshold;
+        return Begin(
+            new(directory, [], [run]),
+            file,
+            oldestInTable,
+            new(room.ForRewrite, UsesReserve: true, needed => directory.Garbage.NoteRefused(file, threshold, needed))
+        );
+    }
+
+    private RunMerge? BeginMergeOfRuns(FreeRoom room, bool usesReserve, Timestamp oldestInTable)
+    {
+        // The result is about as large as the inputs, unless the last attempt has shown more.
+        var free = usesReserve ? room.WithReserve : room.Spare - (2 * RunMerge.StepOf(directory.Storage.Sizes));
+        var maxBytes = free;
+        if (_refusedMerge is { } refused && maxBytes < refused.NeededBytes)
+            maxBytes = Math.Min(maxBytes, refused.InputBytes - 1);
+        return MergePolicy.Choose(Mergeable, maxBytes) is [_, ..] runs
+            ? Begin(
+                new(directory, [], runs),
+                file: null,
+                oldestInTable,
+                new(free, usesReserve, needed => _refusedMerge = new(runs.Sum(run => run.Bytes), needed))
+            )
+            : null;
+    }
+
+    private RunMerge Begin(Layers replaced, RunFile? file, Timestamp oldestInTable, MergeRoom room)
+    {
+        var rest = file is null ? [] : SortedRun.Of(Array.FindAll(replaced.Runs[0].Files, other => other != file));
+        var others = new Layers(
+            directory,
+            [.. Layers.Frozen.Except(replaced.Frozen)],
+            [.. Layers.Runs.Except(replaced.Runs), .. rest]
+        );
+        var merge = new RunMerge(this, replaced, file, new(others, oldestInTable, Threshold), room);
+        _merging.UnionWith(replaced.Runs);
         return merge;
     }
 
@@ -134,7 +200,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         var old = _hold;
-        (_hold, Layers, _sampled) = (directory.Hold(layers.Runs), layers, default);
+        (_hold, Layers) = (directory.Hold(layers.Runs), layers);
         old.Dispose();
     }
 }

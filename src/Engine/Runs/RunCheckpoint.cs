@@ -35,4 +35,24 @@ internal static class RunCheckpoint
         log.CopyCheckpoint(pace: null, CancellationToken.None);
         stack.SavedReplacements = saved!.Value.Replacements;
     }
+
+    /// <summary>
+    /// Frees replaced files and the older checkpoint without a flush: the newest checkpoint names the present runs.
+    /// They may be ahead of it then, so the owner's replay must not depend on them. Blocks. Call it within
+    /// <see cref="RunDirectory.ChangeCheckpoints"/>.
+    /// </summary>
+    public static void Amend(WriteAheadLog log, LayerStack stack)
+    {
+        if (!stack.HasReplacedFiles && !log.KeepsOlderCheckpoint)
+            return;
+        using (var newest = log.OpenNewestCheckpoint())
+        {
+            if (newest is not { HasRuns: true })
+                return;
+        }
+
+        var (manifest, replacements) = stack.CaptureRuns();
+        log.ReplaceManifest(manifest.Encode());
+        stack.SavedReplacements = replacements;
+    }
 }

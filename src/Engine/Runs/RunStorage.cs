@@ -16,7 +16,9 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     private const int WorthwhilePart = 16;
 
     private readonly Lock _relieving = new();
+    private readonly Lock _merging = new();
     private ImmutableList<IRunOwner> _owners = [];
+    private volatile CheckpointPace? _pace; // of the merge under way
 
     private long _serial;
     private long _writtenBytes;
@@ -26,6 +28,8 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     public RunUse Use { get; init; }
 
     public BlockCache Cache { get; } = new(memory);
+
+    public DiskReserve Reserve { get; init; } = new();
 
     public OpenFiles OpenFiles { get; } = new();
 
@@ -76,6 +80,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     /// </summary>
     public void Relieve()
     {
+        Try(Reserve.Recount);
         if (Use == RunUse.Always && MayBegin)
         {
             Cache.FixedCapacity = 0;
@@ -96,7 +101,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     }
 
     /// <summary>
-    /// Does one merge for each replica that needs one, and deletes unneeded files. Blocks. One call at a time.
+    /// Does the merges that are due, and deletes unneeded files. Blocks.
     /// </summary>
     /// <param name="newPace">Limits the rate of a merge.</param>
     /// <param name="cancellationToken">Ends the work.</param>
@@ -107,27 +112,17 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         foreach (var owner in Owners.OrderByDescending(RunsOf).ToList())
         {
             Try(owner.RunFiles!.Sweep);
-            if (RunsOf(owner) == 0)
-                continue;
-            var (pace, looked) = (newPace(), 0L);
-            hasMerged |= TryMerge(owner, looksForGarbage: true, bytes =>
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                pace?.Written(bytes);
-                if (bytes - looked < Sizes.FileBytes)
-                    return;
-                looked = bytes;
-
-                // A long merge must not let runs pile up until writes wait.
-                foreach (var crowded in Owners.Where(each => RunsOf(each) > MergePolicy.CrowdedRuns))
-                {
-                    pace?.Hurry();
-                    TryMerge(crowded, looksForGarbage: false, _ => cancellationToken.ThrowIfCancellationRequested());
-                }
-            });
+            hasMerged |= Merge(owner, newPace, cancellationToken);
         }
 
         return hasMerged;
+    }
+
+    /// <summary>The same for one replica, at full speed.</summary>
+    public bool MergeNow(IRunOwner owner)
+    {
+        _pace?.Hurry();
+        return Merge(owner, () => null, CancellationToken.None);
     }
 
     /// <summary>Checks files of a replica, open or not, and marks the damaged ones. Blocks.</summary>
@@ -203,7 +198,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
             }
         }
 
-        memory.IsFlushHelping = MayBegin;
+        (memory.IsFlushHelping, memory.FlushRefusal) = (MayBegin, null);
     }
 
     private IRunOwner? FindLargest(List<IRunOwner> except)
@@ -221,9 +216,58 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     private bool TryFlush(IRunOwner owner) =>
         Try(() =>
         {
-            owner.Freeze();
-            owner.FlushFrozen();
+            try
+            {
+                owner.Freeze();
+                owner.FlushFrozen();
+                memory.FlushRefusal = null;
+            }
+            catch (DiskFullException exception)
+            {
+                memory.FlushRefusal = exception.Message;
+                throw;
+            }
         });
+
+    /// <summary>It ends after about one merge for each file, so that the other replicas get their turn.</summary>
+    private bool Merge(IRunOwner owner, Func<CheckpointPace?> newPace, CancellationToken cancellationToken)
+    {
+        if (owner.Stack is not { } stack)
+            return false;
+        var (merges, most) = (0, stack.Layers.Runs.Sum(run => run.Files.Length));
+        for (; merges <= most; merges++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            lock (_merging)
+            {
+                var (pace, looked) = (_pace = newPace(), 0L);
+                var hasMerged = TryMerge(owner, looksForGarbage: true, bytes =>
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    pace?.Written(bytes);
+                    if (bytes - looked < Sizes.FileBytes)
+                        return;
+                    looked = bytes;
+                    MergeCrowded(pace, cancellationToken);
+                });
+                if (!hasMerged)
+                    break;
+                MergeCrowded(pace: null, cancellationToken);
+            }
+        }
+
+        return merges > 0;
+    }
+
+    /// <summary>Long work on one replica must not let runs pile up until writes wait.</summary>
+    private void MergeCrowded(CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        foreach (var crowded in Owners.Where(each => RunsOf(each) > MergePolicy.CrowdedRuns))
+        {
+            pace?.Hurry();
+            TryMerge(crowded, looksForGarbage: false, _ => cancellationToken.ThrowIfCancellationRequested());
+        }
+    }
 
     private bool TryMerge(IRunOwner owner, bool looksForGarbage, Action<long> progress)
     {
@@ -231,8 +275,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         Try(() =>
         {
             using var merge = owner.BeginMerge(looksForGarbage);
-            merge?.Run(progress);
-            hasMerged = merge is not null;
+            hasMerged = merge is not null && (merge.Run(progress) || merge.WasRefusedAtOnce);
         });
         Try(owner.RunFiles!.Sweep);
         return hasMerged;

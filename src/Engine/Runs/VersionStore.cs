@@ -22,6 +22,9 @@ internal sealed partial class VersionStore : IDisposable
 
     public Timestamp GcThreshold => Table.GcThreshold;
 
+    /// <summary>No version is older.</summary>
+    public Timestamp Oldest => Stack?.Layers.Summary.Oldest is { } lower && lower < Table.Oldest ? lower : Table.Oldest;
+
     /// <summary>A key counts once for each layer that has it.</summary>
     public long Keys => Sum(table => table.Keys, run => run.Keys);
 
@@ -57,6 +60,10 @@ internal sealed partial class VersionStore : IDisposable
         Stack.Add(next == old ? [] : [old], [], mayCollect || RunFaults.NewestThreshold ? GcThreshold : Timestamp.Zero);
         Table = next;
     }
+
+    /// <summary>Writes the frozen tables to a run. Blocks: call it without the gate, and one at a time.</summary>
+    /// <param name="freedBytes">The log that a checkpoint deletes afterwards; zero for another flush.</param>
+    public void FlushFrozen(long freedBytes) => Stack?.Flush(() => Table.Oldest, freedBytes);
 
     /// <summary>Only with layers.</summary>
     public StoreView OpenView() => new(Stack!.Layers, Table, GcThreshold);

@@ -50,5 +50,7 @@ public sealed partial class RangeReplica
     {
         _account.Set(_state.AllocatedBytes + ProposedBytes);
         Options.Runs?.Cache.Trim();
+        if (IsLoaded)
+            RunFiles?.Room.Claim(_state.Store.PayloadBytes, HasRuns);
     }
 }

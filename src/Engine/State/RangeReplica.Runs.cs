@@ -1,4 +1,5 @@
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
@@ -31,6 +32,9 @@ public sealed partial class RangeReplica : IRunOwner
     internal RunDirectory? RunFiles { get; }
 
     internal bool HasRuns => _state.Store.HasLayers;
+
+    /// <summary>About what the newest checkpoint takes on another node's disk.</summary>
+    internal long SnapshotBytes => Log.CheckpointBytes + _state.Store.RunBytes;
 
     internal bool HasDamagedRun => _state.Store.Stack is { IsDamaged: true };
 
@@ -66,22 +70,27 @@ public sealed partial class RangeReplica : IRunOwner
 
     void IRunOwner.Freeze() => Freeze();
 
-    void IRunOwner.FlushFrozen() => FlushFrozen();
+    void IRunOwner.FlushFrozen() => FlushFrozen(freedBytes: 0);
 
     RunMerge? IRunOwner.BeginMerge(bool looksForGarbage)
     {
-        var takesAll = looksForGarbage && HasMuchGarbage();
-        if (takesAll)
-            Flush();
+        if (!HasRuns)
+            return null;
+        if (looksForGarbage)
+            BeginPurges();
+        var room = RunFiles!.Room.Measure();
+        var garbage = looksForGarbage ? FindGarbage(room) : null;
+        if (garbage is not null && _state.Store.Stack?.Threshold < _state.Store.GcThreshold)
+            Freeze(); // the rewrite reads the frozen tables, so it needs no room for their flush
         lock (Gate)
-            return _state.Store.Stack?.BeginMerge(takesAll, _state.Store.Table.Oldest);
+            return _state.Store.Stack?.BeginMerge(garbage, room, _state.Store.Table.Oldest);
     }
 
     /// <summary>Writes all versions in memory to a run. Blocks.</summary>
     internal void Flush()
     {
         Freeze();
-        FlushFrozen();
+        FlushFrozen(freedBytes: 0);
     }
 
     /// <summary>Whether a copy of this replica on its node must go straight to runs.</summary>
@@ -167,6 +176,7 @@ public sealed partial class RangeReplica : IRunOwner
         {
             lock (Gate)
             {
+                Log.NoteStateBytes(_state.Store.PayloadBytes); // the flush or rewrite that follows may drop much
                 if (IsLoaded)
                     _state.Store.Freeze(RunFiles!, mayCollect: _state.Splits.Count == 0);
                 CountMemory();
@@ -174,35 +184,69 @@ public sealed partial class RangeReplica : IRunOwner
         }
     }
 
-    private void FlushFrozen()
+    private void FlushFrozen(long freedBytes)
     {
         _pace?.Hurry();
         lock (_flushing)
         {
-            RunMerge? flush;
-            lock (Gate)
-                flush = _state.Store.Stack?.BeginFlush(_state.Store.Table.Oldest);
-            using (flush)
-                flush?.Run(progress: null);
+            _state.Store.FlushFrozen(freedBytes);
             lock (Gate)
                 CountMemory();
         }
     }
 
-    private bool HasMuchGarbage()
+    private void BeginPurges()
+    {
+        lock (Gate)
+        {
+            if (
+                _state is not { Store.Stack: { } stack, Splits.Count: 0 } state
+                || !RunFiles!.Garbage.BeginPurges(stack.Layers, state.Store.GcThreshold, state.Erasure.WantedUpTo)
+            )
+                return;
+        }
+
+        try
+        {
+            Flush();
+        }
+        catch (DiskFullException)
+        {
+            // The purge may make the room, and the next checkpoint flushes.
+        }
+    }
+
+    private RunFile? FindGarbage(FreeRoom room)
     {
         StoreView view;
-        LayerStack stack;
-        Timestamp threshold;
         lock (Gate)
         {
             if (!HasRuns || _state.Splits.Count > 0)
-                return false;
-            (view, stack, threshold) = (Store.OpenView(), Store.Stack!, Store.GcThreshold);
+                return null;
+            view = Store.OpenView();
         }
 
         using (view)
-            return stack.HasMuchGarbage(view, threshold);
+            return RunFiles!.Garbage.FindNext(view, room);
+    }
+
+    /// <summary>If the run does not fit, the files that merges have replaced go all the same.</summary>
+    private void FlushForCheckpoint(RangeState state, Lsn start)
+    {
+        try
+        {
+            FlushFrozen(Log.BytesBefore(KeptAfter(start)));
+        }
+        catch (DiskFullException)
+        {
+            if (state.LastThresholdUse <= Log.CheckpointLsn)
+            {
+                RunCheckpoint.Amend(Log, state.Store.Stack!);
+                Log.TruncatePrefix(KeptAfter(Log.CheckpointLsn));
+            }
+
+            throw;
+        }
     }
 
     private void ChangeCheckpoints(Action change)

@@ -374,8 +374,16 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             Lsn? written = null;
             lock (_flushing)
                 ChangeCheckpoints(() => written = WriteCheckpoint(pace, cancellationToken));
+            RunFiles?.Room.NoteCheckpoint();
             RunFiles?.Sweep();
             return written;
+        }
+        catch (DiskFullException)
+        {
+            RunFiles?.Sweep();
+            if (!HasRuns)
+                RunFiles?.Room.NoteRefusedCheckpoint(GetFigures().PayloadBytes);
+            throw;
         }
         finally
         {
@@ -391,6 +399,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         Lsn start;
         byte[] meta;
         long stateBytes;
+        Timestamp erased;
         lock (Gate)
         {
             if (!IsLoaded || WaitsForRepair || (_state.Splits.Count > 0 && !SplittingFaults.EarlyCheckpoint))
@@ -399,6 +408,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             (start, stateBytes) = (AppliedLsn, state.Store.PayloadBytes);
             if (HasRuns)
                 Log.NoteStateBytes(stateBytes);
+            var endsErasure = EndsErasure;
+            if (endsErasure)
+                Log.AskToShrink();
+            erased = endsErasure ? state.Erasure.WantedUpTo : state.Erasure.DoneUpTo;
             meta = ConfigurationCodec.Encode(Configurations.At(start));
             if (HasRuns)
                 state.Store.Freeze(RunFiles!, mayCollect: true);
@@ -408,7 +421,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         try
         {
             if (HasRuns)
-                FlushFrozen();
+                FlushForCheckpoint(state, start);
+            if (WouldFreeFullDisk(start))
+                Log.AskToShrink();
             RunCheckpoint.Write(Log, start, meta, state.Store.Stack, pace, writer =>
                 state.WriteBlocks(checkpoint, writer.WriteBlock, Options.CheckpointBlockBytes, Gate, cancellationToken)
             );
@@ -422,6 +437,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         lock (Gate)
             Configurations.Forget(start);
         Log.Trim(stateBytes, KeptAfter(start), pace, cancellationToken);
+        lock (Gate)
+            state.Erasure.DoneUpTo = erased;
         return start;
     }
 
@@ -516,6 +533,29 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         return progress.PassComplete;
     }
 
+    /// <summary>Applies the record of a threshold that the leader had in memory. Requires the gate.</summary>
+    internal void RaiseThreshold(ThresholdRecord record, Timestamp at) =>
+        (IsLoaded ? _state : throw NotLoaded).RaiseThreshold(record, at);
+
+    /// <summary>Whether garbage must still leave the files; see <see cref="Erasure"/>.</summary>
+    internal bool HasGarbageToErase
+    {
+        get
+        {
+            lock (Gate)
+                return _state.Erasure.IsPending;
+        }
+    }
+
+    /// <summary>
+    /// Whether only the older checkpoints and the log still have what is being erased. Requires the gate.
+    /// </summary>
+    private bool EndsErasure =>
+        _state.Erasure.IsPending
+        && (
+            HasRuns ? RunFiles!.Garbage.ErasedUpTo >= _state.Erasure.WantedUpTo : !_state.Store.Table.CollectionPending
+        );
+
     /// <summary>Whether there is garbage for another pass.</summary>
     public bool HasGarbage
     {
@@ -556,16 +596,35 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <summary>Whether enough was logged or collected since the last checkpoint to write another.</summary>
     public bool ShouldCheckpoint()
     {
+        bool isDue;
+        long stateBytes;
         lock (Gate)
-            return IsLoaded
-                && _state.Splits.Count == 0
-                && !WaitsForRepair
-                && (
-                    Store.Stack is { HasReplacedFiles: true }
-                    || (WantedCheckpoint > Log.CheckpointLsn && AppliedLsn >= WantedCheckpoint)
-                    || Log.ShouldCheckpoint(Store.PayloadBytes + Transactions.ResultBytes)
-                    || Log.ShouldShrink(Store.PayloadBytes, KeptAfter(AppliedLsn))
-                );
+        {
+            if (!IsLoaded || _state.Splits.Count > 0 || WaitsForRepair)
+                return false;
+            stateBytes = Store.PayloadBytes;
+            isDue =
+                Store.Stack is { HasReplacedFiles: true }
+                || EndsErasure
+                || (WantedCheckpoint > Log.CheckpointLsn && AppliedLsn >= WantedCheckpoint)
+                || Log.ShouldCheckpoint(stateBytes + Transactions.ResultBytes)
+                || Log.ShouldShrink(stateBytes, KeptAfter(AppliedLsn));
+        }
+
+        return (isDue || WouldFreeFullDisk(AppliedLsn))
+            && (HasRuns || RunFiles?.Room.WouldRefuseCheckpoint(stateBytes) != true);
+    }
+
+    /// <summary>Whether the disk is full, and a checkpoint with its copy frees much of it. Takes the gate.</summary>
+    private bool WouldFreeFullDisk(Lsn checkpoint)
+    {
+        lock (Gate)
+        {
+            if (!Log.HasMuchToGiveBack(HasRuns ? 0 : _state.Store.PayloadBytes, KeptAfter(checkpoint)))
+                return false;
+        }
+
+        return RunFiles is { } files && files.Room.Measure().IsFull;
     }
 
     /// <summary>
@@ -601,8 +660,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             if (!ShouldBypassMemory(store.FlushableBytes))
                 continue;
             store.Freeze(RunFiles!, mayCollect: false);
-            using var flush = store.Stack!.BeginFlush(store.Table.Oldest);
-            flush?.Run(progress: null);
+            store.FlushFrozen(freedBytes: 0);
         }
 
         return copy;
@@ -664,6 +722,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
 
         Clock.Restore(Log.LastTimestamp);
+
+        // The log takes records before the state is loaded.
+        var hasRuns = checkpoint is { HasRuns: true };
+        RunFiles?.Room.Claim(hasRuns ? long.MaxValue : Log.CheckpointBytes, hasRuns);
         _unloaded = checkpoint;
     }
 

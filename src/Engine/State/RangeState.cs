@@ -1,10 +1,10 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.State;
 
@@ -29,6 +29,13 @@ internal sealed class RangeState(RangeCapacity capacity)
 
     /// <summary>What was given up and is not erased yet, in the order of the log.</summary>
     public Queue<GivenUpKeys> GivenUp { get; } = new();
+
+    public Erasure Erasure { get; } = new();
+
+    /// <summary>
+    /// The last record whose effect depends on the threshold, so that a replay must find the same one.
+    /// </summary>
+    public Lsn LastThresholdUse { get; private set; }
 
     /// <summary>Whether a change may have ended half way. Then no checkpoint may be made of this state.</summary>
     public bool IsTorn
@@ -63,8 +70,7 @@ internal sealed class RangeState(RangeCapacity capacity)
                 Write(RangeWriteCodec.Decode(payload), record.Timestamp);
                 return true;
             case RangeRecordType.GcThreshold:
-                Store.Table.SetGcThreshold(new Timestamp(BinaryPrimitives.ReadUInt64LittleEndian(record.Payload.Span)));
-                Transactions.Expire(record.Timestamp);
+                RaiseThreshold(ThresholdRecord.Decode(record.Payload.Span), record.Timestamp);
                 return true;
             case RangeRecordType.Prepare or RangeRecordType.Resolve or RangeRecordType.Commit:
                 Transactions.Apply(record.Type, record.Timestamp, record.Payload, Store.Table);
@@ -77,13 +83,15 @@ internal sealed class RangeState(RangeCapacity capacity)
                         BoundBefore = Bound,
                     }
                 );
-                Bound = new RangeBound(head.Generation, head.Key);
+                (Bound, LastThresholdUse) = (new RangeBound(head.Generation, head.Key), record.Lsn);
                 return true;
             case RangeRecordType.Import:
                 Import(new PayloadReader(record.Payload, "import record"));
+                LastThresholdUse = record.Lsn;
                 return true;
             case RangeRecordType.GiveUp:
                 GivenUp.Enqueue(new(record.Timestamp, GiveUpCodec.Decode(record.Payload)));
+                LastThresholdUse = record.Lsn;
                 return true;
             default:
                 throw new InvalidDataException(
@@ -91,6 +99,15 @@ internal sealed class RangeState(RangeCapacity capacity)
                         + "a newer version of the program may have written it"
                 );
         }
+    }
+
+    /// <summary>Applies the record of a threshold that was logged at a timestamp.</summary>
+    public void RaiseThreshold(ThresholdRecord record, Timestamp at)
+    {
+        var before = Store.GcThreshold.IsZero ? Store.Oldest : Store.GcThreshold;
+        Store.Table.SetGcThreshold(record.Threshold);
+        Erasure.NoteThreshold(before, Store.GcThreshold, record.Erases);
+        Transactions.Expire(at);
     }
 
     private void Write(IEnumerable<RangeWriteCodec.Entry> writes, Timestamp commit)

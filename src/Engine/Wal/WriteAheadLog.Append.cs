@@ -35,7 +35,7 @@ public sealed partial class WriteAheadLog
 
         var framedBytes = BatchFrame.Bytes + batch.RecordBytes;
         if (!_active.Fits(framedBytes))
-            Rotate(framedBytes, fromReserve: false);
+            Rotate(framedBytes, LogRoom.Unreserved);
         _isRoomPromised = false;
         try
         {
@@ -82,7 +82,7 @@ public sealed partial class WriteAheadLog
     /// The disk is full. The log is unchanged, and the call may be repeated.
     /// </exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
-    public void EnsureRoom(int recordBytes) => Allocate(recordBytes, fromReserve: false);
+    public void EnsureRoom(int recordBytes) => Allocate(recordBytes, LogRoom.Unreserved);
 
     /// <summary>
     /// Does the same for a leader's first record, without which nothing can be read. It may use up to half of the
@@ -93,17 +93,19 @@ public sealed partial class WriteAheadLog
     /// The disk is full. The log is unchanged, and the call may be repeated.
     /// </exception>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
-    public void EnsureRoomFromReserve(int recordBytes) => Allocate(recordBytes, fromReserve: true);
+    public void EnsureRoomFromReserve(int recordBytes) => Allocate(recordBytes, LogRoom.LeaderStart);
 
-    private void Allocate(int recordBytes, bool fromReserve)
+    /// <summary>Does the same for any kind of batch.</summary>
+    internal void Allocate(int recordBytes, LogRoom room)
     {
+        var fromReserve = room != LogRoom.Unreserved;
         ArgumentOutOfRangeException.ThrowIfNegative(recordBytes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(recordBytes, WalBatch.MaxBytes);
         using var only = EnterAppender();
         ThrowIfBroken();
         var framedBytes = BatchFrame.Bytes + recordBytes;
         if (!_active.Fits(framedBytes) || (_activeIsOfReserve && !fromReserve))
-            Rotate(framedBytes, fromReserve);
+            Rotate(framedBytes, room);
         _isRoomPromised = true;
         lock (_gate)
         {
@@ -115,12 +117,12 @@ public sealed partial class WriteAheadLog
     }
 
     /// <summary>Begins the segment that an append needs. Without room for it the log is full.</summary>
-    private void Rotate(int neededBytes, bool fromReserve)
+    private void Rotate(int neededBytes, LogRoom room)
     {
         try
         {
             var wanted = Math.Clamp(_active.Capacity * 2, _options.FirstSegmentBytes, _options.MaxSegmentBytes);
-            BeginSegment(wanted, neededBytes, fromReserve);
+            BeginSegment(wanted, neededBytes, room);
         }
         catch (DiskFullException exception)
         {
@@ -135,13 +137,13 @@ public sealed partial class WriteAheadLog
     /// lost, and so do records after an unsealed segment. If the active segment is empty, the new one has the same name
     /// and replaces it.
     /// </summary>
-    private void BeginSegment(long wantedBytes, int neededBytes, bool fromReserve)
+    private void BeginSegment(long wantedBytes, int neededBytes, LogRoom room)
     {
         var full = _active;
         Segment next;
         try
         {
-            next = CreateNext(wantedBytes, neededBytes, fromReserve);
+            next = CreateNext(wantedBytes, neededBytes, room);
         }
         catch (Exception exception) when (exception is not DiskFullException)
         {
@@ -177,7 +179,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    private Segment CreateNext(long wantedBytes, int neededBytes, bool fromReserve)
+    private Segment CreateNext(long wantedBytes, int neededBytes, LogRoom room)
     {
         SegmentHeader header = new(_range, _incarnation, _lastLsn.Next, _lastEpoch, _lastTimestamp);
         try
@@ -187,9 +189,9 @@ public sealed partial class WriteAheadLog
                 (_onReserve, _activeIsOfReserve, _status, _statusReason) = (false, false, WalStatus.Healthy, "");
             return segment;
         }
-        catch (DiskFullException exception) when (fromReserve)
+        catch (DiskFullException exception) when (room != LogRoom.Unreserved)
         {
-            var segment = _files.CreateFromReserve(header, neededBytes);
+            var segment = _files.CreateFromReserve(header, neededBytes, room);
             lock (_gate)
                 (_onReserve, _activeIsOfReserve, _status, _statusReason) = (
                     true,

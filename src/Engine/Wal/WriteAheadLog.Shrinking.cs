@@ -11,11 +11,19 @@ public sealed partial class WriteAheadLog
     /// <summary>Two checkpoints and the log between them take up to 3.5 times the size of a steady state.</summary>
     private const int BloatFactor = 4;
 
+    /// <summary>
+    /// On a full disk this part of a first segment is worth a checkpoint, because many ranges add up.
+    /// </summary>
+    private const int WorthwhilePart = 16;
+
     // The largest size of the state since space was last given back. Guarded by the gate.
     private long _largestStateBytes;
 
     // The state had shrunk before the log was opened, and its space has not returned yet. Guarded by the gate.
     private bool _wasOpenedBloated;
+
+    // The owner wants all older files to go, however small they are. Guarded by the gate.
+    private bool _isShrinkAsked;
 
     // The segments before this record have removed data, and should go. Guarded by the gate.
     private Lsn _wantedFirstLsn;
@@ -25,6 +33,37 @@ public sealed partial class WriteAheadLog
     {
         lock (_gate)
             _largestStateBytes = Math.Max(_largestStateBytes, stateBytes);
+    }
+
+    /// <summary>
+    /// The checkpoint that the owner is about to begin, and its copy, shall replace all older files. That stays due
+    /// until it has happened.
+    /// </summary>
+    internal void AskToShrink()
+    {
+        lock (_gate)
+            _isShrinkAsked = true;
+    }
+
+    /// <summary>The written bytes of the segments that end before a record.</summary>
+    internal long BytesBefore(Lsn keepFrom)
+    {
+        lock (_gate)
+            return _segments.Where(segment => segment.LastLsn < keepFrom).Sum(segment => segment.End);
+    }
+
+    /// <summary>Whether <see cref="AskToShrink"/> would be worth it on a full disk.</summary>
+    /// <param name="checkpointBytes">About the size of the next checkpoint.</param>
+    /// <param name="keepFrom">The first record that would be needed after it.</param>
+    internal bool HasMuchToGiveBack(long checkpointBytes, Lsn keepFrom)
+    {
+        var checkpoints = _checkpoints.AllBytes;
+        lock (_gate)
+        {
+            var log = BytesBefore(keepFrom);
+            return _appendedBytes > _checkpointedBytes
+                && log + Math.Min(0, checkpoints - (2 * checkpointBytes)) > _options.FirstSegmentBytes / WorthwhilePart;
+        }
     }
 
     /// <summary>
@@ -56,32 +95,57 @@ public sealed partial class WriteAheadLog
         if (!ShouldShrink(stateBytes, keepFrom))
             return;
         bool hasShrunk;
+        bool isAsked;
         lock (_gate)
-            hasShrunk = HasShrunk(stateBytes);
+            (hasShrunk, isAsked) = (HasShrunk(stateBytes), _isShrinkAsked);
         CopyCheckpoint(pace, cancellationToken);
         TruncatePrefix(keepFrom);
-        var first = Lsn.Zero;
+        var (first, hasEnded) = (Lsn.Zero, true);
         if (hasShrunk)
         {
-            first = BeginSmallSegment(); // after the deletions, because the disk may be full
+            hasEnded = TryBeginSmallSegment(isAsked, out first); // after the deletions, because the disk may be full
             TruncatePrefix(keepFrom);
         }
 
         lock (_gate)
+        {
             (_largestStateBytes, _wasOpenedBloated, _wantedFirstLsn) = (stateBytes, false, first);
+            _isShrinkAsked &= !hasEnded;
+        }
     }
 
     /// <summary>Follows a checkpoint. A copy of it takes the place of the older one.</summary>
-    internal void CopyCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken)
+    internal void CopyCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken) =>
+        _checkpoints.CopyNewest(OriginOfCopy(), manifest: null, pace, cancellationToken);
+
+    /// <summary>Whether an older checkpoint keeps records that the newest one does not need.</summary>
+    internal bool KeepsOlderCheckpoint => _checkpoints.Protected < CheckpointLsn;
+
+    /// <summary>
+    /// Replaces both checkpoints with the newest one, which must have runs, under another manifest. After a crash the
+    /// two may have different manifests, and each is valid.
+    /// </summary>
+    /// <exception cref="DiskFullException">There is no room for a copy.</exception>
+    /// <exception cref="WalBrokenException">The log is broken.</exception>
+    internal void ReplaceManifest(byte[] manifest)
+    {
+        ThrowIfBroken();
+        _checkpoints.CopyNewest(OriginOfCopy(), manifest, pace: null, CancellationToken.None);
+        CopyCheckpoint(pace: null, CancellationToken.None);
+    }
+
+    private CheckpointOrigin OriginOfCopy()
     {
         long mark;
         lock (_gate)
             mark = _checkpointedBytes;
-        _checkpoints.CopyNewest(new(_checkpoints.Installs, mark), pace, cancellationToken);
+        return new(_checkpoints.Installs, mark);
     }
 
     private bool HasShrunk(long stateBytes) =>
-        _wasOpenedBloated || _options.IsWorthShrinking(_largestStateBytes, _largestStateBytes - stateBytes);
+        _wasOpenedBloated
+        || _isShrinkAsked
+        || _options.IsWorthShrinking(_largestStateBytes, _largestStateBytes - stateBytes);
 
     /// <summary>
     /// Whether the files are far larger than what a new replica needs of them. Only an opening asks: a small state
@@ -91,18 +155,22 @@ public sealed partial class WriteAheadLog
         CheckpointLsn > Lsn.Zero
         && _checkpoints.AllBytes + AllocatedBytes > (BloatFactor * BytesToCopy) + _options.MinShrunkBytes;
 
-    /// <summary>Ends the active segment, unless it is small or an append counts on its room.</summary>
-    /// <returns>The first record of the segment that is active afterwards.</returns>
-    private Lsn BeginSmallSegment()
+    /// <summary>Ends the active segment.</summary>
+    /// <param name="endsAny">Whether to end a small one too.</param>
+    /// <param name="first">The first record of the segment that is active afterwards.</param>
+    /// <returns>False if an append counts on the room of the active segment.</returns>
+    private bool TryBeginSmallSegment(bool endsAny, out Lsn first)
     {
         lock (_appender)
         {
             ThrowIfBroken();
+            var hasRecords = _active.LastLsn >= _active.Header.FirstLsn;
+            var isDue = _active.Capacity > _options.FirstSegmentBytes || (endsAny && hasRecords);
             try
             {
-                if (_active.Capacity > _options.FirstSegmentBytes && !_isRoomPromised)
+                if (isDue && !_isRoomPromised)
                 {
-                    BeginSegment(_options.FirstSegmentBytes, neededBytes: 0, fromReserve: false);
+                    BeginSegment(_options.FirstSegmentBytes, neededBytes: 0, LogRoom.Threshold);
                     _markedClosed = false;
                 }
             }
@@ -111,7 +179,8 @@ public sealed partial class WriteAheadLog
                 // The active segment stays, and takes records as before.
             }
 
-            return _active.Header.FirstLsn;
+            first = _active.Header.FirstLsn;
+            return !(isDue && _isRoomPromised);
         }
     }
 }

@@ -211,6 +211,9 @@ public sealed partial class WriteAheadLog : IDisposable
 
     internal long ReservedFreeBytes => _options.ReservedFreeBytes;
 
+    /// <summary>New segments leave so many bytes free, beside <see cref="ReservedFreeBytes"/>.</summary>
+    internal void LeaveFree(Func<long> bytes) => _files.NodeReserve = bytes;
+
     /// <summary>Counters for metrics.</summary>
     public WalCounters Counters
     {

@@ -131,7 +131,7 @@ internal sealed partial class LeaseSupervisor(
         private static readonly byte[] Start = LeaseRows.StatePrefix.ToArray();
         private static readonly byte[] End = ScanQuery.EndOfPrefix(Start)!.Value.ToArray();
 
-        public bool TakesRenewals => leader is { HasLease: true, FullReason: null };
+        public bool TakesRenewals => leader is { HasLease: true, NoRoomReason: null };
 
         public UInt128 History => history;
 

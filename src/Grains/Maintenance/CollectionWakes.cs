@@ -1,3 +1,4 @@
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
@@ -6,7 +7,8 @@ namespace GrainDb.Grains.Maintenance;
 /// <summary>
 /// Says when a range that is out of memory is woken, so that it collects and gives its disk space back. A replica that
 /// is unloaded tells from which GC threshold on that is worth it. These notes end with the process, so each large
-/// range that has told nothing since the start is woken once. Not thread-safe.
+/// range that has told nothing since the start is woken once, and a small one for its next
+/// <see cref="Erasure"/>. Not thread-safe.
 /// </summary>
 internal sealed class CollectionWakes(TimeProvider time)
 {
@@ -23,6 +25,9 @@ internal sealed class CollectionWakes(TimeProvider time)
     private readonly Dictionary<RangeId, Timestamp?> _thresholds = [];
     private readonly Dictionary<RangeId, long> _woken = [];
     private long _searched = time.GetTimestamp();
+
+    /// <summary>The look after the start does not wait then.</summary>
+    public bool IsDiskFull { get; set; }
 
     /// <param name="range">A range whose replica is unloaded.</param>
     /// <param name="threshold">The GC threshold that would free much of it; null if none would.</param>
@@ -44,7 +49,11 @@ internal sealed class CollectionWakes(TimeProvider time)
         {
             if (_woken.TryGetValue(range, out var woken) && time.GetElapsedTime(woken) < Pause)
                 continue;
-            if (_thresholds.ContainsKey(range) ? IsRipe(range, Timestamp.Zero, allowed) : NeedsLook(range, isLarge))
+            if (
+                _thresholds.ContainsKey(range)
+                    ? IsRipe(range, Timestamp.Zero, allowed)
+                    : NeedsLook(range, allowed, isLarge)
+            )
             {
                 _woken[range] = _searched;
                 return range;
@@ -64,13 +73,13 @@ internal sealed class CollectionWakes(TimeProvider time)
         }
     }
 
-    private bool NeedsLook(RangeId range, Func<RangeId, bool> isLarge)
+    private bool NeedsLook(RangeId range, Timestamp allowed, Func<RangeId, bool> isLarge)
     {
-        if (time.GetElapsedTime(_started) < Pause)
+        if (time.GetElapsedTime(_started) < Pause && !IsDiskFull)
             return false;
         if (isLarge(range))
             return true;
-        Note(range, threshold: null);
+        Note(range, Erasure.NextAfter(allowed));
         return false;
     }
 }

@@ -1,10 +1,12 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Maintenance;
@@ -29,9 +31,15 @@ internal sealed class IdleGarbage(
     /// <summary>Call it before a replica of any family is unloaded.</summary>
     public void NoteUnloading(RangeId range)
     {
-        if (host.FindSlot(range)?.Replica is { IsLoaded: true } replica)
-            _wakes.Note(range, replica.FindShrinkingThreshold());
+        if (host.FindSlot(range)?.Replica is not { IsLoaded: true } replica)
+            return;
+        var reached = replica.GetFigures().GcThreshold;
+        var erasing = Erasure.NextAfter(reached.IsZero ? storage.Clock.Now() : reached);
+        _wakes.Note(range, replica.FindShrinkingThreshold() is { } much && much < erasing ? much : erasing);
     }
+
+    /// <summary>Whether a range should stay in memory, because it would forget that it is erasing.</summary>
+    public bool HasGarbageToErase(RangeId range) => host.FindSlot(range)?.Replica is { HasGarbageToErase: true };
 
     /// <summary>Whether a leader should collect now. It may leave memory before its usual interval is over.</summary>
     public bool IsDue(RangeLeader leader) =>
@@ -49,6 +57,7 @@ internal sealed class IdleGarbage(
     {
         if (meta.Current is not { } snapshot || !HasRoom())
             return;
+        _wakes.IsDiskFull = storage.Room.FullReason is not null;
         var unloaded = snapshot
             .Ranges.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true })
             .Where(range => range.On(node.Name) is not null && host.FindOpen(range.Id) is null)
@@ -62,5 +71,11 @@ internal sealed class IdleGarbage(
     private bool IsRipe(RangeLeader leader) =>
         _wakes.IsRipe(leader.Range, leader.Replica.GetFigures().GcThreshold, garbage.AllowedIn(leader.Descriptor));
 
-    private bool HasRoom() => storage.Memory.UsedBytes < storage.Memory.BudgetBytes / 2;
+    /// <summary>
+    /// A node that flushes stays above half of its budget. On a full disk it cannot, and needs the space.
+    /// </summary>
+    private bool HasRoom() =>
+        storage.Memory.UsedBytes < storage.Memory.BudgetBytes / 2
+        || (storage.Memory.IsFlushHelping && storage.Memory.Level < MemoryLevel.Full)
+        || storage.Room.FullReason is not null;
 }

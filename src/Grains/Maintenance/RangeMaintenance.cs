@@ -82,7 +82,9 @@ internal sealed class RangeMaintenance(
         foreach (var (range, idle, bytes) in open)
         {
             var isEarly = early.IsDue(idle, bytes) && (early.IsLoadWaiting || !idleGarbage.WaitsToCollect(range));
-            var isDue = idle >= options.UnloadIdleAfter || (isEarly && IsWorthUnloading(range, bytes));
+            var isDue =
+                (idle >= options.UnloadIdleAfter && !idleGarbage.HasGarbageToErase(range))
+                || (isEarly && IsWorthUnloading(range, bytes));
             if (!isDue || multiRegion.StaysLoaded(range) || NeedsLeader(range))
                 continue;
             early.NoteUnloaded(idle, bytes);

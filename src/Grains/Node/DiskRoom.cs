@@ -10,10 +10,11 @@ namespace GrainDb.Grains.Node;
 /// <param name="files">Access to the volume.</param>
 /// <param name="directory">The data directory.</param>
 /// <param name="needed">
-/// Free bytes below which the logs refuse writes: with less, a write of the largest size might not fit.
+/// Free bytes below which the logs refuse writes: with less, a write of the largest size might not fit above
+/// the reserves.
 /// </param>
 /// <param name="segmentBytes">The largest segment. A log allocates one before it fills it.</param>
-internal sealed class DiskRoom(IWalFileSystem files, string directory, long needed, long segmentBytes)
+internal sealed class DiskRoom(IWalFileSystem files, string directory, Func<long> needed, long segmentBytes)
 {
     /// <summary>A reservation ends if its copy has not grown in so many measurements. Its leader may be gone.</summary>
     public const int MaxIdleRounds = 60;
@@ -40,12 +41,13 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     {
         EndReservations();
         var free = files.FreeBytes(directory);
-        var reserved = ReservedBeside(directory, harmless: free - needed);
+        var least = needed();
+        var reserved = ReservedBeside(directory, harmless: free - least);
         Volatile.Write(ref _freeBytes, free);
         _fullReason =
-            free - reserved >= needed
+            free - reserved >= least
                 ? null
-                : $"the disk of {directory} is full: {Describe(free, reserved)}, writes need {needed}";
+                : $"the disk of {directory} is full: {Describe(free, reserved)}, writes need {least}";
     }
 
     /// <summary>
@@ -56,7 +58,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     public long FreeFor(string owner)
     {
         var free = files.FreeBytes(owner);
-        return free - ReservedBeside(owner, harmless: free - needed - segmentBytes);
+        return free - ReservedBeside(owner, harmless: free - needed() - segmentBytes);
     }
 
     /// <summary>Reserves what a replica's directory lacks to have so many bytes.</summary>
@@ -81,7 +83,7 @@ internal sealed class DiskRoom(IWalFileSystem files, string directory, long need
     /// <exception cref="IOException">The volume does not report its free space.</exception>
     public string? CheckRoom(long bytes)
     {
-        var (free, wanted) = (files.FreeBytes(directory), bytes + Math.Min(bytes, segmentBytes) + needed);
+        var (free, wanted) = (files.FreeBytes(directory), bytes + Math.Min(bytes, segmentBytes) + needed());
         var reserved = ReservedBeside(directory, harmless: free - wanted);
         return free - reserved >= wanted
             ? null

@@ -46,10 +46,11 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         Clock = clock;
         _logger = logger;
         _rangesDirectory = Path.Combine(node.DataDirectory, "ranges");
+        var reserve = new DiskReserve { WriteBytes = node.MaxValueBytes };
         Room = new DiskRoom(
             files,
             node.DataDirectory,
-            options.Wal.ReservedFreeBytes + node.MaxValueBytes,
+            () => options.Wal.ReservedFreeBytes + reserve.Bytes + reserve.WriteBytes,
             options.Wal.MaxSegmentBytes
         );
         Files = new ReservingFileSystem(files, Room);
@@ -57,6 +58,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         Runs = new RunStorage(Memory, DiskThreads.Schedule)
         {
             Use = options.RunUse,
+            Reserve = reserve,
             FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
             Failed = TellRunFailure,
             Blocking = DiskThreads.OfProcess.Run,

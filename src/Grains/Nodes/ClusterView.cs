@@ -319,8 +319,21 @@ internal sealed partial class ClusterView(
         var loaded = (await GetRangesAsync(null, unhealthyOnly: false, cancellationToken)).Where(range =>
             range.Leader is not null
         );
+        Failure? first = null;
         foreach (var range in loaded)
-            await CommandAsync(range.Descriptor.Id, grain => grain.CollectGarbageAsync(), cancellationToken);
+        {
+            try
+            {
+                await CommandAsync(range.Descriptor.Id, grain => grain.CollectGarbageAsync(), cancellationToken);
+            }
+            catch (GrainDbException exception) when (!cancellationToken.IsCancellationRequested)
+            {
+                first ??= exception.Failure; // the next range may free the room that this one lacks
+            }
+        }
+
+        if (first is not null)
+            throw new GrainDbException(first);
     }
 
     private Task CommandAsync(RangeId range, Func<IKeyRangeGrain, Task> command, CancellationToken cancellationToken) =>

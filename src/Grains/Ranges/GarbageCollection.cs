@@ -4,6 +4,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -14,12 +15,7 @@ namespace GrainDb.Grains.Ranges;
 /// <summary>
 /// Raises a range's GC threshold to now minus its keyspace's retention, and collects in slices between other work.
 /// </summary>
-internal sealed class GarbageCollection(
-    MetaCache meta,
-    NodeStorage storage,
-    HybridLogicalClock clock,
-    TimeProvider time
-)
+internal sealed class GarbageCollection(MetaCache meta, NodeStorage storage, HybridLogicalClock clock)
 {
     private const int KeysPerSlice = 2_000;
 
@@ -31,13 +27,16 @@ internal sealed class GarbageCollection(
     /// </summary>
     private const int CollectionsPerRetention = 10;
 
+    /// <summary>An erasure that gets no further in so many rounds is left to the background.</summary>
+    private const int MaxIdleRounds = 3;
+
     private static readonly TimeSpan LongestInterval = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan IntervalWhenFull = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Whether the range was last collected long enough ago. That is at least <paramref name="shortest"/>, unless this
-    /// node's memory is full. A node that lacks memory collects more often, but keeps the retention.
+    /// node's memory or disk is full. A node that lacks them collects more often, but keeps the retention.
     /// </summary>
     public bool IsDue(RangeLeader leader, TimeSpan shortest)
     {
@@ -45,12 +44,13 @@ internal sealed class GarbageCollection(
         if (IsBehind(leader))
             interval = shortest;
         var memory = storage.Memory.Level;
+        var isFull = memory >= MemoryLevel.Full || storage.Room.FullReason is not null;
         interval =
-            memory >= MemoryLevel.Full && shortest > IntervalWhenFull ? IntervalWhenFull
+            isFull && shortest > IntervalWhenFull ? IntervalWhenFull
             : memory >= MemoryLevel.Tight || interval < shortest ? shortest
             : interval > LongestInterval ? LongestInterval
             : interval;
-        return time.GetElapsedTime(leader.Retention.LastCollected) >= interval;
+        return leader.Retention.IsDue(interval);
     }
 
     /// <summary>The highest threshold that a range may have now.</summary>
@@ -63,6 +63,41 @@ internal sealed class GarbageCollection(
         var inForce = await leader.Retention.RaiseThresholdAsync(AllowedIn(leader.Descriptor));
         await SweepAsync(leader.Replica);
         return inForce;
+    }
+
+    /// <summary>
+    /// Collects, and removes all garbage from the leader's files. Its followers do the same by themselves.
+    /// </summary>
+    /// <returns>The threshold in force.</returns>
+    /// <exception cref="GrainDbException">Garbage remains. The replica goes on with it when it can.</exception>
+    public async Task<Timestamp> EraseAsync(RangeLeader leader, CheckpointTurn checkpoints)
+    {
+        if (await leader.Retention.EraseAsync(AllowedIn(leader.Descriptor)) is { } refusal)
+            throw new GrainDbException(refusal);
+        var replica = leader.Replica;
+
+        // Each checkpoint frees the files that were rewritten, and so makes room for more.
+        for (var idleRounds = 0; replica.HasGarbageToErase; await checkpoints.NowAsync())
+        {
+            if (idleRounds == MaxIdleRounds)
+                throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.Unavailable,
+                        $"range {leader.Range} cannot remove all its garbage now: it is being split, repaired or "
+                            + "unloaded, or its disk lacks the room"
+                    )
+                );
+            await SweepAsync(replica);
+            var hasMerged = await Task.Factory.StartNew(
+                () => storage.Runs.MergeNow(replica),
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            );
+            idleRounds = hasMerged ? 0 : idleRounds + 1;
+        }
+
+        return replica.GetFigures().GcThreshold;
     }
 
     /// <summary>

@@ -92,7 +92,11 @@ internal sealed class RangeLeaderGrain(
             );
     }
 
-    public async Task<Timestamp> CollectGarbageAsync() => await garbage.CollectAsync(await RequireLeaderAsync());
+    public async Task<Timestamp> CollectGarbageAsync() =>
+        await garbage.EraseAsync(
+            await RequireLeaderAsync(),
+            host.FindSlot(_range)?.Checkpoints ?? throw new GrainDbException(NoLeaderFailure())
+        );
 
     /// <remarks>Most calls find a leader at once, and then need nothing of their own.</remarks>
     protected override ValueTask<TResult> AskAsync<TRequest, TResult>(

@@ -122,8 +122,8 @@ public interface IKeyRangeGrain : IGrainWithIntegerKey, IKeyRange
     Task<Replicas.Lsn> CheckpointAsync();
 
     /// <summary>
-    /// Raises the GC threshold to now minus the keyspace's retention, and collects garbage. Returns the current
-    /// threshold.
+    /// Raises the GC threshold to now minus the keyspace's retention, and removes the garbage from memory and
+    /// files. Returns the current threshold.
     /// </summary>
     [Alias("collect")]
     Task<Timestamp> CollectGarbageAsync();

@@ -253,6 +253,10 @@ public sealed record AppendAnswer
     /// </summary>
     [Id(21)]
     public Lsn? RepairFrom { get; init; }
+
+    /// <summary>Whether the replica's log lacks room for more records. <see cref="Detail"/> has the figures.</summary>
+    [Id(30)]
+    public bool IsDiskFull { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>

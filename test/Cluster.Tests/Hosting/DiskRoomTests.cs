@@ -10,7 +10,7 @@ public sealed class DiskRoomTests : IDisposable
     private readonly CrashableFileSystem _disk = new(new NativeFileSystem(), syncs: false) { ReportedFreeBytes = 1000 };
     private readonly DiskRoom _room;
 
-    public DiskRoomTests() => _room = new DiskRoom(_disk, _directory.Path, needed: 100, segmentBytes: 50);
+    public DiskRoomTests() => _room = new DiskRoom(_disk, _directory.Path, needed: () => 100, segmentBytes: 50);
 
     private string First => Path.Combine(_directory.Path, "1");
 

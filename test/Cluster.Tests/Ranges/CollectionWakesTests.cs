@@ -1,3 +1,4 @@
+using GrainDb.Engine.State;
 using GrainDb.Grains.Maintenance;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -44,6 +45,16 @@ public sealed class CollectionWakesTests
 
         Assert.True(_wakes.IsRipe(Large, reached: new Timestamp(99), allowed: new Timestamp(200)));
         Assert.False(_wakes.IsRipe(Large, reached: new Timestamp(100), allowed: new Timestamp(200)));
+    }
+
+    [Fact]
+    public void A_full_disk_has_large_ranges_woken_at_once_and_a_small_one_wakes_for_its_erasure()
+    {
+        _wakes.IsDiskFull = true;
+        Assert.Equal(Large, After(CollectionWakes.Interval, allowed: 100));
+
+        Assert.Null(After(CollectionWakes.Interval, allowed: 100));
+        Assert.Equal(Small, After(CollectionWakes.Interval, Erasure.NextAfter(new(100)).Value));
     }
 
     private RangeId? After(TimeSpan span, ulong allowed)

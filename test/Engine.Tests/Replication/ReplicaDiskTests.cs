@@ -87,6 +87,7 @@ public sealed class ReplicaDiskTests
 
         foreach (var disk in trio.Disks.Values)
             disk.CapacityBytes = long.MaxValue;
+        trio.Pass(500); // the followers tell it with their next heartbeat
         Assert.Null(Write(trio, leader, "k", "v").Failure);
         trio.Pass(1000);
         Assert.Null(leader.FullReason);

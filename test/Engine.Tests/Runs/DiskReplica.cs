@@ -39,11 +39,12 @@ internal sealed class DiskReplica
         FaultyFileSystem disk,
         string directory = "/range",
         long budget = long.MaxValue,
-        bool isUnfilled = false
+        bool isUnfilled = false,
+        RunSizes? sizes = null
     )
     {
         var (time, memory) = (new FakeTimeProvider(), new MemoryGuard("node1", budget));
-        (Disk, Storage) = (disk, new(memory, _fetches.Enqueue) { Sizes = Sizes });
+        (Disk, Storage) = (disk, new(memory, _fetches.Enqueue) { Sizes = sizes ?? Sizes });
         Storage.Cache.FixedCapacity = 4096;
         Storage.Relieve();
         var options = ReplicaTrio.OptionsOf("node1") with
@@ -98,8 +99,10 @@ internal sealed class DiskReplica
     public WalRecord Write(ulong at, params KeyWrite[] writes) =>
         Log(RangeRecordType.Write, at, to => RangeWriteCodec.Encode(writes, new(at), to));
 
-    public WalRecord Collect(ulong threshold) =>
-        Log(RangeRecordType.GcThreshold, threshold + 1, to => new PayloadWriter(to).UInt64(threshold));
+    public WalRecord Collect(ulong threshold, bool erases = false) =>
+        Log(RangeRecordType.GcThreshold, threshold + 1, to =>
+            to.Write(new ThresholdRecord(new(threshold), erases).Encode())
+        );
 
     public WalRecord Split(ulong at, byte[] key) =>
         Log(RangeRecordType.Split, at, to => SplitCodec.Encode(new(2, key, new(8), ReplicaTrio.Configuration), to));
@@ -107,6 +110,36 @@ internal sealed class DiskReplica
     public void Checkpoint() => Replica.Checkpoint(CancellationToken.None);
 
     public bool Merge() => Storage.Merge(() => null, CancellationToken.None);
+
+    /// <summary>Does what a node's loops do, until nothing is due or fits.</summary>
+    public void Maintain()
+    {
+        for (var idleRounds = 0; idleRounds < 3; )
+        {
+            while (!Replica.CollectGarbageSlice(1000)) { }
+            Storage.Relieve();
+            idleRounds = Merge() ? 0 : idleRounds + 1;
+            if (Replica.ShouldCheckpoint())
+                TryCheckpoint();
+        }
+    }
+
+    /// <returns>False if the disk lacks the room.</returns>
+    public bool TryCheckpoint()
+    {
+        try
+        {
+            Checkpoint();
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Makes the disk so small that only some bytes are free above the log's own reserve.</summary>
+    public void LeaveFree(long bytes) => Disk.CapacityBytes = Disk.UsedBytes + Replica.Log.ReservedFreeBytes + bytes;
 
     /// <summary>Fills the new replica of the unfinished split, on the same disk.</summary>
     public DiskReplica Fill(string directory)

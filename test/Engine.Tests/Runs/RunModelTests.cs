@@ -65,6 +65,7 @@ public sealed class RunModelTests
                     < 174 => Copy,
                     < 175 => Split,
                     < 180 => OvertakeFetch,
+                    < 184 => MaintainFullDisk,
                     _ => () => Compare(_model, _actual),
                 };
                 next();
@@ -123,7 +124,18 @@ public sealed class RunModelTests
         private void Collect()
         {
             var threshold = (ulong)_random.NextInt64((long)Threshold, (long)_now + 1);
-            Both(replica => replica.Collect(threshold));
+            Both(replica => replica.Collect(threshold, erases: threshold % 4 == 0));
+        }
+
+        /// <summary>Few flushes and rewrites fit, so checkpoints get runs that are ahead of them.</summary>
+        private void MaintainFullDisk()
+        {
+            _actual.LeaveFree(_random.Next(600));
+            _actual.Merge();
+            _actual.TryCheckpoint();
+            _actual.Disk.CapacityBytes = long.MaxValue;
+            if (_random.Next(2) == 0)
+                Restart(_actual);
         }
 
         private void BeginMerge()

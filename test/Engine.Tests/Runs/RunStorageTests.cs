@@ -66,7 +66,7 @@ public sealed class RunStorageTests
     [Fact]
     public void Small_tombstones_in_the_table_give_the_disk_back_once_the_threshold_passes_them()
     {
-        var replica = new DiskReplica(new());
+        var replica = new DiskReplica(new(), sizes: DiskReplica.Sizes with { FileBytes = 8000 });
         Put(replica, 1, keys: 100);
         replica.Replica.Flush();
         var before = replica.Storage.StoredBytes;
@@ -119,7 +119,8 @@ public sealed class RunStorageTests
         }
 
         replica.Merge();
-        Assert.Empty(files.Intersect(replica.RunPaths));
+        Assert.NotEmpty(files.Except(replica.RunPaths));
+        Assert.Equal(replica.Owner.Stack!.Layers.Runs.Sum(run => run.Files.Length), replica.RunPaths.Length);
     }
 
     [Fact]

@@ -51,9 +51,12 @@ public sealed partial class EventualReplica : IRunOwner
     RunMerge? IRunOwner.BeginMerge(bool looksForGarbage)
     {
         using var view = _store.OpenRuns();
-        var takesAll = looksForGarbage && view is not null && _store.Stack!.HasMuchGarbage(view, view.Threshold);
+        if (view is null)
+            return null;
+        var room = _runFiles!.Room.Measure();
+        var garbage = looksForGarbage && !HasDamagedRun ? _runFiles.Garbage.FindNext(view, room) : null;
         lock (_gate)
-            return _store.Stack?.BeginMerge(takesAll, oldestInTable: Timestamp.Max);
+            return _store.Stack!.BeginMerge(garbage, room, oldestInTable: Timestamp.Max);
     }
 
     /// <summary>

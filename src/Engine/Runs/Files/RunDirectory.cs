@@ -47,11 +47,16 @@ internal sealed class RunDirectory : IDisposable
             CheckLength(file);
         _present.UnionWith(_damaged);
         _lastId = _present.DefaultIfEmpty().Max();
+        Room = new(storage, files, log);
     }
 
     public RunStorage Storage { get; }
 
     public Lock Gate { get; }
+
+    public ReplicaRoom Room { get; }
+
+    public GarbageFinder Garbage { get; } = new();
 
     /// <summary>
     /// Tells its files from those of other directories, and of earlier openings, in the node's caches.
@@ -156,7 +161,7 @@ internal sealed class RunDirectory : IDisposable
             throw new DiskFullException(Path, "there is no room for a run");
     }
 
-    public bool HasRoom(long bytes) => _files.FreeBytes(Path) >= bytes + _log.ReservedFreeBytes;
+    public bool HasRoom(long bytes) => Room.Measure().WithReserve >= bytes;
 
     public WalBrokenException Break(WalIOException cause) => _log.Break("writing a run failed", cause);
 
@@ -188,6 +193,7 @@ internal sealed class RunDirectory : IDisposable
                     return;
                 Storage.OpenFiles.Close(Serial, id);
                 _files.Delete(PathOf(id));
+                Room.Borrow(id, bytes: 0);
                 if (ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Remove(id)))
                     _files.Delete(System.IO.Path.Combine(Path, WalFileNames.DamagedRun(id)));
                 lock (_lock)
@@ -200,6 +206,7 @@ internal sealed class RunDirectory : IDisposable
     {
         lock (_changing)
             _isClosed = true;
+        Room.Dispose();
         Storage.OpenFiles.Close(Serial, file: null);
     }
 

@@ -16,6 +16,9 @@ internal readonly record struct BlockHandle(int Offset, int StoredBytes, int Len
 {
     public const int Bytes = 16;
 
+    /// <summary>The byte behind it.</summary>
+    public long End => (long)Offset + StoredBytes;
+
     public static BlockHandle Decode(ReadOnlySpan<byte> bytes) =>
         new(
             BinaryPrimitives.ReadInt32LittleEndian(bytes),

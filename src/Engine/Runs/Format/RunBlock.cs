@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using GrainDb.Interfaces.Keys;
+using K4os.Compression.LZ4;
 
 namespace GrainDb.Engine.Runs;
 
@@ -55,6 +56,25 @@ internal readonly struct RunBlock(byte[] bytes)
         }
 
         return low;
+    }
+
+    /// <summary>
+    /// The version that takes a byte of the file. The versions share the block's bytes by how well each compresses.
+    /// </summary>
+    /// <param name="own">Where this block of versions lies.</param>
+    /// <param name="offset">A byte of the block, or of the large values before it.</param>
+    public int IndexOfStoredByte(BlockHandle own, long offset)
+    {
+        var (ends, sum, buffer) = (new long[Count], 0L, new byte[LZ4Codec.MaximumOutputSize(bytes.Length)]);
+        for (var index = 0; index < Count; index++)
+        {
+            if (this[index] is { IsApart: true } apart && offset < apart.Handle.End)
+                return index;
+            ends[index] = sum += LZ4Codec.Encode(bytes.AsSpan(StartOf(index)..StartOf(index + 1)), buffer);
+        }
+
+        var place = Math.Clamp(offset - own.Offset, 0, own.StoredBytes - 1) * sum / own.StoredBytes;
+        return Array.FindIndex(ends, end => end > place);
     }
 
     public IEnumerable<BlockEntry> Entries()

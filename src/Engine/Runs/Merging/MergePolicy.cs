@@ -17,15 +17,16 @@ internal static class MergePolicy
     private const int SizeRatio = 2;
 
     /// <param name="runs">Newest first.</param>
+    /// <param name="maxBytes">Runs that are larger together must wait for room.</param>
     /// <returns>None if no merge is due.</returns>
-    public static SortedRun[] Choose(SortedRun[] runs)
+    public static SortedRun[] Choose(SortedRun[] runs, long maxBytes)
     {
         for (var first = 0; first + LeastRuns <= runs.Length; first++)
         {
             var (end, largest, sum) = (first, runs[first].Bytes, 0L);
             for (; end < runs.Length && runs[end].Bytes <= largest * SizeRatio; end++)
                 (largest, sum) = (Math.Max(largest, runs[end].Bytes), sum + runs[end].Bytes);
-            if (end - first >= LeastRuns && largest * SizeRatio <= sum)
+            if (end - first >= LeastRuns && largest * SizeRatio <= sum && sum <= maxBytes)
                 return runs[first..end];
         }
 
@@ -34,6 +35,8 @@ internal static class MergePolicy
             : Enumerable
                 .Range(0, runs.Length - LeastRuns + 1)
                 .Select(first => runs[first..(first + LeastRuns)])
-                .MinBy(some => some.Sum(run => run.Bytes))!;
+                .Where(some => some.Sum(run => run.Bytes) <= maxBytes)
+                .MinBy(some => some.Sum(run => run.Bytes))
+                ?? [];
     }
 }

@@ -1,66 +1,167 @@
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Runs;
 
 /// <summary>
-/// Writes some layers as one run without their garbage, and puts it in their place. A flush is the merge of frozen
-/// tables. Create it under the gate.
+/// Writes some versions anew without their garbage, and puts them in the place of the old ones. It is a flush of the
+/// frozen tables, a merge of runs, or the rewrite of one file. It begins to write only if the result fits. Create it
+/// under the gate.
 /// </summary>
 /// <param name="stack">The replica's layers.</param>
-/// <param name="inputs">Those to merge.</param>
-/// <param name="oldestElsewhere">No other layer has an older version, and the active table has none either.</param>
-internal sealed class RunMerge(LayerStack stack, Layers inputs, Timestamp oldestElsewhere) : IDisposable
+/// <param name="replaced">Those that it replaces.</param>
+/// <param name="file">The only file of the replaced run that it changes; null for all.</param>
+/// <param name="rule">Tells garbage.</param>
+/// <param name="room">What it may write.</param>
+internal sealed class RunMerge(LayerStack stack, Layers replaced, RunFile? file, GarbageRule rule, MergeRoom room)
+    : IDisposable
 {
     private const int ProgressBytes = 256 << 10;
+    private const int PageBytes = 4096;
 
-    private readonly RunHold _hold = inputs.Directory.Hold(inputs.Runs);
-    private readonly Timestamp _threshold = stack.Threshold;
+    /// <summary>At most what a file adds to the key and value of a version, apart from indexes.</summary>
+    private const int BytesAroundVersion = 48;
 
-    /// <summary>About how much of its runs is not garbage.</summary>
-    public double LiveShare { get; init; } = 1;
+    private readonly RunHold _hold = replaced.Directory.Hold(stack.Layers.Runs);
+    private readonly Layers _inputs = file is null ? replaced : new(replaced.Directory, [], [new([file])]);
+    private bool _hasReplaced;
+    private long _read;
+    private long _reported;
+
+    /// <summary>Whether it wrote nothing for lack of room. It is not chosen again until there is more.</summary>
+    public bool WasRefusedAtOnce { get; private set; }
+
+    private RunDirectory Directory => replaced.Directory;
+
+    /// <summary>After so many bytes a merge looks at the disk again.</summary>
+    public static int StepOf(RunSizes sizes) => Math.Min(sizes.FileBytes, CheckpointFileWriter.PacedSyncStepBytes);
 
     /// <summary>Blocks. If it fails, the layers stay as they are.</summary>
     /// <param name="progress">Gets the bytes that were read so far. It may wait or throw.</param>
-    public void Run(Action<long>? progress)
+    /// <returns>False if the result does not fit on the disk.</returns>
+    public bool Run(Action<long>? progress)
     {
-        // A merge that cannot end would take the room of the logs again and again.
-        inputs.Directory.EnsureRoom(
-            inputs.Frozen.Sum(table => table.PayloadBytes) + (long)(LiveShare * inputs.Runs.Sum(run => run.Bytes))
-        );
-        using var writer = new RunWriter(inputs.Directory);
-        var cursor = new MergingCursor([.. inputs.Cursors(ReadMode.PastCache)]);
-        var (read, reported) = (0L, 0L);
-        for (cursor.Seek([], Timestamp.Max); cursor.IsValid; )
+        if (file is not null && !HasGarbage(file, progress))
         {
-            if (!IsGarbage(cursor.Head))
-                writer.Add(cursor.Key.Span, cursor.Read());
-            read += cursor.Entry.Payload;
-            if (cursor.Timestamp > _threshold)
-                cursor.Next();
-            else
-                cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
-            if (read - reported >= ProgressBytes)
-                progress?.Invoke(reported = read);
+            Directory.Garbage.NoteClean([file], rule.Threshold);
+            return true;
         }
 
-        var merged = SortedRun.Of(writer.EndRun());
-        lock (inputs.Directory.Gate)
-            stack.TryReplace(inputs, merged);
+        var contention = Directory.Room.Contention;
+        var factor = contention.FactorAt(rule.Threshold);
+        var likely =
+            _inputs.Frozen.Sum(table => table.PayloadBytes + (table.Versions * BytesAroundVersion))
+            + _inputs.Runs.Sum(run => run.Bytes);
+        if (likely * factor > room.Bytes && Measure(progress) * factor is > 0 and var needed && needed > room.Bytes)
+        {
+            room.Refused(needed);
+            WasRefusedAtOnce = true;
+            return false;
+        }
+
+        try
+        {
+            Write(progress);
+            contention.NoteSuccess();
+            return true;
+        }
+        catch (DiskFullException)
+        {
+            contention.NoteFailure(rule.Threshold);
+            room.Refused(Measure(progress) * contention.FactorAt(rule.Threshold));
+            return false;
+        }
     }
 
     public void Dispose()
     {
-        lock (inputs.Directory.Gate)
-            stack.EndMerge(inputs);
+        lock (Directory.Gate)
+            stack.EndMerge(replaced);
+        if (file is not null && !_hasReplaced)
+            Directory.Room.Borrow(file.Id, bytes: 0);
         _hold.Dispose();
     }
 
-    /// <summary>
-    /// A tombstone or an expired version must stay while it may hide an older version in another layer.
-    /// </summary>
-    private bool IsGarbage(MvccVersion version) =>
-        version.Timestamp <= _threshold
-        && !version.IsLiveAt(_threshold)
-        && (version.Timestamp < oldestElsewhere || RunFaults.EarlyTombstoneDrop);
+    private void Write(Action<long>? progress)
+    {
+        using var writer = new RunWriter(Directory);
+        var (step, looked) = (StepOf(Directory.Storage.Sizes), 0L);
+        foreach (var (key, version) in Kept(progress))
+        {
+            if (file is not null)
+                Directory.Room.Borrow(file.Id, writer.Bytes + version.Value.Length + step); // the step is for buffers
+            writer.Add(key.Span, version);
+            if (room.UsesReserve || writer.Bytes - looked < step)
+                continue;
+            looked = writer.Bytes;
+            if (Directory.Room.Measure().Spare < step)
+                throw new DiskFullException(Directory.Path, "others have taken the room of a merge");
+        }
+
+        var written = writer.EndRun();
+        var result = SortedRun.Of(
+            file is null ? written : [.. replaced.Runs[0].Files.SelectMany(old => old == file ? written : [old])]
+        );
+        if (file is not null)
+        {
+            Directory.Room.Borrow(file.Id, writer.Bytes + (written.Length * PageBytes));
+            Directory.Garbage.NoteClean(written, rule.Threshold);
+        }
+
+        lock (Directory.Gate)
+            _hasReplaced = stack.TryReplace(replaced, result);
+    }
+
+    /// <summary>The bytes that the result has on disk. Nothing is written.</summary>
+    private long Measure(Action<long>? progress)
+    {
+        var bytes = 0L;
+        RunFileWriter? writer = null;
+        foreach (var (key, version) in Kept(progress))
+        {
+            if (writer is not { IsFull: false })
+            {
+                writer?.Finish();
+                writer = new(id: 0, Directory.Storage.Sizes, part => bytes += part.Length);
+            }
+
+            writer.Add(key.Span, version.Timestamp, version.IsTombstone, version.ExpiresAt, version.Value.Span);
+        }
+
+        writer?.Finish();
+        return bytes;
+    }
+
+    /// <summary>It reads no large value.</summary>
+    private bool HasGarbage(RunFile input, Action<long>? progress) =>
+        Walk(progress).TakeWhile(step => step.Fate == VersionFate.Stays).Count() < input.Versions;
+
+    private IEnumerable<MvccRow> Kept(Action<long>? progress) =>
+        Walk(progress)
+            .Where(step => step.Fate != VersionFate.Goes)
+            .Select(step => new MvccRow(
+                step.At.Key,
+                step.Fate == VersionFate.Stays
+                    ? step.At.Read()
+                    : new(step.At.Timestamp, IsTombstone: true, ExpiresAt: default, Value: default)
+            ));
+
+    /// <summary>Stops at each version above the threshold, and at each key's newest one up to it.</summary>
+    private IEnumerable<(VersionCursor At, VersionFate Fate)> Walk(Action<long>? progress)
+    {
+        var cursor = new MergingCursor([.. _inputs.Cursors(ReadMode.PastCache)]);
+        for (cursor.Seek([], Timestamp.Max); cursor.IsValid; )
+        {
+            var fate = rule.Judge(cursor.Key.Span, cursor.Head);
+            yield return (cursor, fate);
+            _read += fate == VersionFate.Stays ? cursor.Entry.Payload : cursor.Key.Length;
+            if (cursor.Timestamp > rule.Threshold)
+                cursor.Next();
+            else
+                cursor.SkipTo(cursor.Key.Span, Timestamp.Zero);
+            if (_read - _reported >= ProgressBytes)
+                progress?.Invoke(_reported = _read);
+        }
+    }
 }

@@ -1,43 +1,36 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Runs;
 
 /// <summary>
 /// Judges runs by some of their versions, which are spread evenly over their bytes. Counts could not tell how much a
-/// small tombstone in another layer frees. All members block.
+/// small tombstone in another layer frees. Garbage is weighed as it is stored, after compression. All members block.
 /// </summary>
 internal static class VersionSamples
 {
     private const int Count = 96;
 
-    /// <summary>A merge of all runs pays when it frees this part of them.</summary>
-    private const int WorthwhilePart = 3;
+    private const int LeastOfFile = 12;
 
-    /// <summary>
-    /// Returns a threshold at which a merge of all runs pays; null if none up to <paramref name="limit"/> does.
-    /// </summary>
+    /// <summary>Rewriting pays when it frees more than this part.</summary>
+    public const int WorthwhilePart = 3;
+
+    /// <summary>Returns a threshold that frees much of all runs; null if none up to a limit does.</summary>
     public static Timestamp? FindGarbageThreshold(StoreView view, Timestamp limit) =>
-        GarbageTimes(view, limit).OrderBy(at => at.Value).Cast<Timestamp?>().ElementAtOrDefault(Count / WorthwhilePart);
+        GarbageTimes(view, [.. view.Layers.Runs.SelectMany(run => run.Files)], Count, limit)
+            .OrderBy(at => at.Value)
+            .Cast<Timestamp?>()
+            .ElementAtOrDefault(Count / WorthwhilePart);
 
-    /// <summary>Returns the share of the runs that a merge of all would keep; null if that does not pay.</summary>
-    public static double? FindLiveShare(StoreView view, Timestamp threshold) =>
-        GarbageTimes(view, threshold).Count() is > Count / WorthwhilePart and var garbage
-            ? 1 - ((double)garbage / Count)
-            : null;
-
-    private static IEnumerable<Timestamp> GarbageTimes(StoreView view, Timestamp limit) =>
-        Take(view.Layers)
-            .Select(row =>
-            {
-                var (version, newest) = (row.Version, view.Find(row.Key.Span, limit, withValue: false).Timestamp);
-                return newest > version.Timestamp ? newest
-                    : version.IsTombstone ? version.Timestamp
-                    : version.ExpiresAt.IsZero ? Timestamp.Zero
-                    : Timestamp.Later(version.ExpiresAt, version.Timestamp);
-            })
-            .Where(at => !at.IsZero && at <= limit);
+    /// <summary>Returns about which share of a file is garbage at the view's threshold.</summary>
+    public static double FindGarbageShare(StoreView view, RunFile file)
+    {
+        var count = Math.Max(LeastOfFile, Count / view.Layers.Runs.Sum(run => run.Files.Length));
+        return (double)GarbageTimes(view, [file], count, view.Threshold).Count() / count;
+    }
 
     /// <summary>Returns the first key of the upper half; null if there are fewer than two keys.</summary>
     public static byte[]? FindMiddle(StoreView view)
@@ -61,16 +54,56 @@ internal static class VersionSamples
         foreach (var run in layers.Runs)
         {
             var cursor = new RunCursor(layers.Directory, run, ReadMode.PastCache);
-            for (; taken < Count && PositionOf(taken) < before + run.Summary.Payload; taken++)
+            for (; taken < Count && PositionOf(taken, Count, total) < before + run.Summary.Payload; taken++)
             {
-                cursor.SeekByte(PositionOf(taken) - before);
+                cursor.SeekByte(PositionOf(taken, Count, total) - before);
                 yield return new(cursor.Key.ToArray(), cursor.Head);
             }
 
             before += run.Summary.Payload;
         }
-
-        // Equal steps could meet the same version of every key.
-        long PositionOf(int sample) => (long)((sample + (sample * Math.Sqrt(2) % 1)) * total / Count);
     }
+
+    /// <summary>The thresholds from which the samples of some files are garbage, for those up to a limit.</summary>
+    private static IEnumerable<Timestamp> GarbageTimes(StoreView view, RunFile[] files, int count, Timestamp limit)
+    {
+        var cursor = new RunCursor(view.Layers.Directory, new(files), ReadMode.PastCache);
+        var (total, before, taken) = (files.Sum(file => file.Bytes), 0L, 0);
+        for (var file = 0; file < files.Length; before += files[file++].Bytes)
+        {
+            for (; taken < count && PositionOf(taken, count, total) < before + files[file].Bytes; taken++)
+            {
+                var at = FindGarbageTime(view, cursor, file, PositionOf(taken, count, total) - before, limit);
+                if (!at.IsZero && at <= limit)
+                    yield return at;
+            }
+        }
+    }
+
+    /// <returns>Zero if the version at a byte of a file is needed, or damage hides the answer.</returns>
+    private static Timestamp FindGarbageTime(StoreView view, RunCursor cursor, int file, long offset, Timestamp limit)
+    {
+        try
+        {
+            cursor.SeekStoredByte(file, offset);
+            var (key, version) = (cursor.Key, cursor.Head);
+            var newest = view.Find(key.Span, limit, withValue: false).Timestamp;
+            if (newest > version.Timestamp)
+                return newest;
+            if (!version.IsTombstone)
+                return version.ExpiresAt.IsZero
+                    ? Timestamp.Zero
+                    : Timestamp.Later(version.ExpiresAt, version.Timestamp);
+            var hidden = view.Find(key.Span, version.Timestamp.Previous, withValue: false);
+            return hidden.Timestamp.IsZero ? version.Timestamp : Timestamp.Zero;
+        }
+        catch (WalCorruptionException)
+        {
+            return Timestamp.Zero;
+        }
+    }
+
+    /// <summary>Equal steps could meet the same version of every key.</summary>
+    private static long PositionOf(int sample, int count, long total) =>
+        (long)((sample + (sample * Math.Sqrt(2) % 1)) * total / count);
 }

@@ -21,6 +21,7 @@ internal sealed class RunCursor(
 
     private readonly Level[] _levels = new Level[Leaves + 1];
     private int _file;
+    private (long File, int Offset, byte[]? Bytes) _filter;
 
     /// <summary>The section of its file in which the cursor is.</summary>
     public int Section => _levels[0].Index;
@@ -100,6 +101,40 @@ internal sealed class RunCursor(
         }
 
         Show(entry);
+    }
+
+    /// <summary>
+    /// Moves to the version that takes one byte of a file, as it is stored. An index counts for its last.
+    /// </summary>
+    public void SeekStoredByte(int file, long offset)
+    {
+        _file = file;
+        var handle = File.Root;
+        for (var level = 0; level < Leaves; level++)
+        {
+            // A parent follows its children in the file, and a block its large values.
+            var (block, index) = (Load(level, handle), 0);
+            while (index < block.Count - 1 && block[index].Handle.End <= offset)
+                index++;
+            (_levels[level].Index, handle) = (index, block[index].Handle);
+        }
+
+        var versions = Load(Leaves, handle);
+        _levels[Leaves].Index = versions.IndexOfStoredByte(handle, offset);
+        Show(versions[_levels[Leaves].Index]);
+    }
+
+    /// <summary>False if bounds or a filter show that the run lacks a key. A seek must follow.</summary>
+    public bool MayHave(ReadOnlySpan<byte> key)
+    {
+        _file = run.LowerBound(key, Timestamp.Max);
+        if (_file == run.Files.Length || key.SequenceCompareTo(File.FirstKey) < 0)
+            return false;
+        var root = Load(0, File.Root);
+        var filter = root[root.LowerBound(key, Timestamp.Max)].Filter;
+        if ((_filter.File, _filter.Offset) != (File.Id, filter.Offset))
+            _filter = (File.Id, filter.Offset, directory.Read(File, filter, mode, isIndex: true));
+        return BloomFilter.MayContain(_filter.Bytes!, BloomFilter.HashOf(key));
     }
 
     private void EnterFiles(int first, ReadOnlySpan<byte> key, Timestamp at)

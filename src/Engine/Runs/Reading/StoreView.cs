@@ -65,7 +65,21 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
     public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
     {
         ThrowIfCollected(slice.At);
-        return VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into);
+        return ScanUnchecked(slice, into);
+    }
+
+    /// <summary>For a caller who checks the threshold later. Much garbage on the way makes its removal due.</summary>
+    public MvccScanResult ScanUnchecked(ScanSlice slice, List<MvccRow> into)
+    {
+        var result = VersionScans.Scan(NewCursor(ReadMode.ThroughCache), slice, into, threshold, out var garbage);
+        if (garbage >= SlowScans.LeastSteps)
+            layers.Directory.Garbage.Scans.Note(
+                slice.IsReverse
+                    ? new(result.ResumeKey ?? slice.Start, slice.End)
+                    : new(slice.Start, result.ResumeKey ?? slice.End),
+                garbage
+            );
+        return result;
     }
 
     public List<MvccRow> Between(

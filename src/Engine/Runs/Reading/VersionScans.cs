@@ -6,8 +6,19 @@ namespace GrainDb.Engine.Runs;
 /// <summary>Scans through a cursor, with the results of <see cref="MvccStore.Scan"/>.</summary>
 internal static class VersionScans
 {
-    public static MvccScanResult Scan(VersionCursor cursor, ScanSlice slice, List<MvccRow> into)
+    public static MvccScanResult Scan(VersionCursor cursor, ScanSlice slice, List<MvccRow> into) =>
+        Scan(cursor, slice, into, threshold: Timestamp.Zero, out _);
+
+    /// <summary>Also counts the keys that it steps over although they are garbage at a threshold.</summary>
+    public static MvccScanResult Scan(
+        VersionCursor cursor,
+        ScanSlice slice,
+        List<MvccRow> into,
+        Timestamp threshold,
+        out int garbage
+    )
     {
+        garbage = 0;
         var (rows, bytes, examined, bound) = (0, 0L, 0, slice.End);
         if (!slice.IsReverse)
             cursor.Seek(slice.Start, slice.At);
@@ -29,6 +40,7 @@ internal static class VersionScans
             }
             else
             {
+                garbage += cursor.Timestamp <= threshold && !cursor.Head.IsLiveAt(threshold) ? 1 : 0;
                 slice.Dead?.Add(new(key.ToArray(), cursor.Head));
             }
 

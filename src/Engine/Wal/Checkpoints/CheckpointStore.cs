@@ -145,14 +145,21 @@ internal sealed class CheckpointStore
         Begin(header, PathOf(header.Lsn), origin, pace);
 
     /// <summary>
-    /// Writes the checkpoint that was just committed a second time, and checks each block on the way. The copy takes
-    /// the place of the older checkpoint, so the log before them is not needed any more.
+    /// Writes the newest checkpoint a second time, and checks each block on the way. The copy takes the place of the
+    /// older checkpoint, so the log before them is not needed any more. A manifest replaces the copy's first block.
     /// </summary>
     /// <exception cref="DiskFullException">There is no room for the copy. Nothing has changed.</exception>
     /// <exception cref="WalBrokenException">The checkpoint is damaged, or writing failed.</exception>
-    public void CopyNewest(CheckpointOrigin origin, CheckpointPace? pace, CancellationToken cancellationToken)
+    public void CopyNewest(
+        CheckpointOrigin origin,
+        byte[]? manifest,
+        CheckpointPace? pace,
+        CancellationToken cancellationToken
+    )
     {
-        var path = PathOf(Newest);
+        string path;
+        lock (_gate)
+            path = _valid[^1].Path;
         try
         {
             using var source = CheckpointReader.TryOpen(
@@ -169,21 +176,24 @@ internal sealed class CheckpointStore
                 {
                     HasRuns = source.HasRuns,
                 },
-                Path.Combine(_directory, WalFileNames.CheckpointCopy(source.Lsn)),
+                path == PathOf(source.Lsn)
+                    ? Path.Combine(_directory, WalFileNames.CheckpointCopy(source.Lsn))
+                    : PathOf(source.Lsn),
                 origin,
                 pace
             );
             foreach (var block in source.ReadBlocks())
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                copy.WriteBlock(block.Span);
+                copy.WriteBlock(manifest ?? block.Span);
+                manifest = null;
             }
 
             copy.Commit();
         }
         catch (WalCorruptionException exception)
         {
-            throw Broken("the checkpoint that was just written is damaged", exception);
+            throw Broken("the newest checkpoint is damaged", exception);
         }
     }
 

@@ -15,6 +15,11 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     public string Directory => directory;
 
     /// <summary>
+    /// What the node keeps free to give space back, beside <see cref="WalOptions.ReservedFreeBytes"/>.
+    /// </summary>
+    public Func<long> NodeReserve { get; set; } = () => 0;
+
+    /// <summary>
     /// Creates a segment under a temporary name, and renames it once its header and allocation are durable. If the disk
     /// has too little space, it tries smaller sizes, down to the needed one.
     /// </summary>
@@ -22,12 +27,23 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     /// There is no space for <paramref name="neededBytes"/>, and nothing has changed.
     /// </exception>
     public Segment Create(SegmentHeader header, long wantedBytes, long neededBytes) =>
-        Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes);
+        Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes + NodeReserve());
 
-    /// <summary>Creates the smallest possible segment, and may use half of the reserved space.</summary>
+    /// <summary>Creates a small segment, and may use a part of the reserved space.</summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
-    public Segment CreateFromReserve(SegmentHeader header, long neededBytes) =>
-        Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes / 2);
+    public Segment CreateFromReserve(SegmentHeader header, long neededBytes, LogRoom room) =>
+        room switch
+        {
+            LogRoom.Sent => Create(
+                header,
+                options.FirstSegmentBytes,
+                neededBytes,
+                (options.ReservedFreeBytes * 3 / 4) + (NodeReserve() / 2)
+            ),
+            LogRoom.Awaited => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes * 11 / 16),
+            LogRoom.Threshold => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes * 5 / 8),
+            _ => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes / 2),
+        };
 
     private Segment Create(SegmentHeader header, long wantedBytes, long neededBytes, long reserve)
     {
@@ -39,11 +55,17 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
 
     /// <summary>
     /// Creates an empty segment for a snapshot installation, which renames it later. The content is durable, the name
-    /// is not.
+    /// is not. It may use the reserve, because the installation deletes the log.
     /// </summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
     public Segment CreateForInstall(SegmentHeader header, long wantedBytes) =>
-        Create(header, wantedBytes, neededBytes: 0, options.ReservedFreeBytes, SnapshotSwitch.SegmentIn(directory));
+        Create(
+            header,
+            wantedBytes,
+            neededBytes: 0,
+            options.ReservedFreeBytes * 5 / 8,
+            SnapshotSwitch.SegmentIn(directory)
+        );
 
     private Segment Create(SegmentHeader header, long wantedBytes, long neededBytes, long reserve, string temporary)
     {
