@@ -145,7 +145,7 @@ public sealed partial class Keyspace<T>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>How many keys it deleted.</returns>
     /// <exception cref="GrainDbException">
-    /// A step failed. The outcome is unknown if earlier steps have deleted keys.
+    /// A step failed. The outcome is unknown if a part of the keys may be gone.
     /// </exception>
     public Task<long> DeleteRangeAsync(KeyRange range, CancellationToken cancellationToken = default) =>
         DeleteRangeAsync(range, progress: null, cancellationToken);
@@ -183,9 +183,11 @@ public sealed partial class Keyspace<T>
                 var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.DeletedPage);
                 (deleted, cursor) = (deleted + page.Deleted, page.Cursor);
             }
-            catch (GrainDbException refused) when (deleted > 0 && refused.Outcome == Outcome.NotApplied)
+            catch (GrainDbException failed)
+                when (failed.Outcome == Outcome.Applied || (failed.Outcome == Outcome.NotApplied && cursor is not null))
             {
-                throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);
+                // That outcome is one step's. The count proves nothing, because a repeated step may not know its own.
+                throw new GrainDbException(failed.Failure with { Outcome = Outcome.Unknown }, failed);
             }
 
             progress?.Invoke(deleted);

@@ -176,6 +176,39 @@ public sealed class LateAttemptTests(ClusterFixture fixture)
         Assert.Equal(1, await keys.CountAsync(KeyRange.Prefix("late/range/"), Ending));
     }
 
+    /// <summary>The answer of a repeated first step is dropped, or lacks its count. Later steps are refused.</summary>
+    [Theory]
+    [InlineData(
+        HttpStatusCode.Conflict,
+        "application/problem+json",
+        """{"code":"idempotency_answer_dropped","outcome":"applied"}"""
+    )]
+    [InlineData(HttpStatusCode.OK, "application/json", """{"deleted":0,"cursor":"next"}""")]
+    public async Task A_deletion_that_ends_half_done_has_an_unknown_outcome(
+        HttpStatusCode status,
+        string mediaType,
+        string first
+    )
+    {
+        var network = new WatchedHandler
+        {
+            Around = (request, _) =>
+                Task.FromResult(
+                    request.RequestUri!.Query.Contains("cursor=", StringComparison.Ordinal)
+                        ? new HttpResponseMessage(HttpStatusCode.Forbidden)
+                        : new(status) { Content = new StringContent(first, encoding: null, mediaType) }
+                ),
+        };
+        using var client = Connect(network);
+
+        var failed = await Assert.ThrowsAsync<GrainDbException>(() =>
+            client.Keyspace("default").DeleteRangeAsync(KeyRange.Prefix("late/half/"), Ending)
+        );
+
+        Assert.Equal(Outcome.Unknown, failed.Outcome);
+        Assert.NotEqual(Outcome.Unknown, Assert.IsType<GrainDbException>(failed.InnerException).Outcome);
+    }
+
     /// <summary>A server reads a write without a body, ends the connection, and is gone.</summary>
     [Theory]
     [InlineData("DELETE")]

@@ -62,7 +62,7 @@ internal sealed class NodeClocks(
         return clocks.Contains(Timestamp.Zero) ? null : clocks.DefaultIfEmpty().Max();
     }
 
-    /// <returns>Zero when it did not answer, or is of a version that does not tell.</returns>
+    /// <returns>Zero when it did not answer.</returns>
     private async Task<Timestamp> AskAsync(string name)
     {
         try
