@@ -104,6 +104,10 @@ internal sealed class DamagedReplicas(
         {
             left = await MendingOf(replica).MendAsync(stopping);
         }
+        catch (ObjectDisposedException)
+        {
+            return; // it has left memory, as when a whole copy came first
+        }
         finally
         {
             _failed[range] = new(last?.GivenUp == givenUp ? last.Count + 1 : 1, time.GetTimestamp(), givenUp, left);
