@@ -26,5 +26,6 @@ internal static class EventualParts
         services.AddPart<HintDelivery>();
         services.AddPart<EventualInstruments>();
         services.AddPart<AntiEntropy>();
+        services.AddPart<ExpiredValues>();
     }
 }

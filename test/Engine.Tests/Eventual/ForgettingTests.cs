@@ -3,6 +3,7 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Simulation.Disks;
 using Xunit;
 using static GrainDb.Engine.Tests.Eventual.ReplicaRig;
 
@@ -117,6 +118,63 @@ public sealed class ForgettingTests
         Assert.Equal(before.Root, _rig.Restart(_rig.Disk.AfterProcessKill()).Replica.GetFigures().Root);
     }
 
+    [Theory]
+    [InlineData(null, Large)]
+    [InlineData(0, Large)]
+    [InlineData(10, Large)]
+    [InlineData(1000, 1000)]
+    public void A_disk_that_is_full_of_expired_values_takes_writes_again_without_a_round(int? flushEvery, int bytes)
+    {
+        Fill("kept", 3, 1000, isLasting: true);
+        if (flushEvery is not null)
+            _rig.MoveToRuns();
+        FillDisk(bytes, flushEvery: flushEvery ?? 0);
+        _rig.Time.Advance(2 * Minute);
+
+        foreach (var inRuns in (bool[])[false, true])
+        {
+            Shed(inRuns);
+            Maintain();
+        }
+
+        Assert.InRange(_rig.Disk.UsedBytes, 0, 2 << 20);
+        Assert.Null(_rig.Write(Random("next", Large)).Failure);
+        var restarted = _rig.Restart(_rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
+        Assert.Equal(Totals(_rig), Totals(restarted));
+        Assert.False(Assert.Single(restarted.Read("kept0").Siblings).IsTombstone);
+    }
+
+    [Fact]
+    public void A_table_whose_flush_has_found_no_room_can_still_shrink()
+    {
+        Fill("dead", 30, Large);
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + WalOptions.Default.ReservedFreeBytes + Large;
+        Assert.Throws<DiskFullException>(_rig.MoveToRuns);
+        _rig.Time.Advance(2 * Minute);
+
+        Shed(inRuns: false);
+        Maintain();
+
+        Assert.InRange(_rig.Disk.UsedBytes, 0, 1 << 20);
+        Assert.Equal(Totals(_rig), Totals(_rig.Restart(_rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced))));
+    }
+
+    [Fact]
+    public void Rounds_free_a_disk_that_is_full_of_small_dead_keys_in_runs()
+    {
+        _rig.MoveToRuns();
+        FillDisk(bytes: 20, room: 3 << 20, flushEvery: 2000);
+
+        for (var round = 0; round < 10 && _rig.Replica.GetFigures().Keys > 0; round++)
+        {
+            _rig.Forget();
+            Maintain();
+        }
+
+        Assert.Equal((0, 0, 0UL), Totals(_rig));
+        Assert.Null(_rig.Write(Random("next", Large)).Failure);
+    }
+
     [Fact]
     public void A_round_ends_on_a_full_disk_although_writes_keep_coming()
     {
@@ -156,13 +214,28 @@ public sealed class ForgettingTests
         }
     }
 
+    /// <summary>What the node's loops do.</summary>
+    private void Maintain()
+    {
+        do
+        {
+            if (_rig.Replica.ShouldCheckpoint())
+                _rig.Checkpoint();
+            _rig.Runs!.Reserve.Recount();
+        } while (_rig.Runs.Merge(() => null, CancellationToken.None));
+    }
+
     /// <returns>How many keys fitted.</returns>
-    private int FillDisk(int bytes, int room = 8 << 20)
+    private int FillDisk(int bytes, int room = 12 << 20, int flushEvery = 0)
     {
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + WalOptions.Default.ReservedFreeBytes + room;
         var keys = 0;
         while (_rig.Write(Random($"full{keys}", bytes)).Failure is null)
-            keys++;
+        {
+            if (++keys % (flushEvery > 0 ? flushEvery : int.MaxValue) == 0)
+                _rig.Checkpoint();
+        }
+
         return keys;
     }
 }

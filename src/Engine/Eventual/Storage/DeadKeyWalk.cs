@@ -6,8 +6,7 @@ namespace GrainDb.Engine.Eventual;
 /// Walks once over the deleted and expired keys of a replica, in steps. The replica's writes wait during a step. So a
 /// step is bounded in keys and in bytes, keeps no value, and begins where the last one ended.
 /// </summary>
-/// <param name="inRuns">False for only the keys whose states are in memory.</param>
-internal sealed class DeadKeyWalk(bool inRuns)
+internal sealed class DeadKeyWalk
 {
     private const int MaxKeys = 4096;
 
@@ -19,9 +18,10 @@ internal sealed class DeadKeyWalk(bool inRuns)
     /// <summary>Takes one step.</summary>
     /// <param name="batch">Learns the state of each key that <paramref name="take"/> gets.</param>
     /// <param name="notAfter">Keys that were deleted or expired later stay.</param>
+    /// <param name="inRuns">False for only the keys whose states are in memory.</param>
     /// <param name="take">Gets each dead key that the batch has not changed.</param>
     /// <returns>Whether the walk has ended. A further step begins another one.</returns>
-    public bool Step(ReplicaBatch batch, Timestamp notAfter, Action<ReadOnlyMemory<byte>, StoredKey> take)
+    public bool Step(ReplicaBatch batch, Timestamp notAfter, bool inRuns, Action<ReadOnlyMemory<byte>, StoredKey> take)
     {
         var (keys, keyBytes) = (0, 0);
         foreach (var (key, stored) in batch.Store.Dead(notAfter, _after, inRuns))

@@ -25,7 +25,7 @@ public sealed partial class EventualReplica
     // Of the current round. A restart forgets it, which ends the round.
     private Guid _round;
     private Lsn _roundMark;
-    private DeadKeyWalk _forgetting = new(inRuns: true);
+    private DeadKeyWalk _forgetting = new();
     private int _repairMarks;
 
     /// <summary>
@@ -363,12 +363,12 @@ public sealed partial class EventualReplica
     /// </summary>
     /// <param name="age">Values that have expired less long ago stay.</param>
     /// <param name="inRuns">
-    /// Whether to take those in runs too. Their tombstones need memory, so that ends when it is full.
+    /// Whether to take those in runs too. That ends when memory or disk have no room for their tombstones.
     /// </param>
     /// <returns>The bytes that the states have lost.</returns>
     internal Task<long> ShedExpiredAsync(TimeSpan age, bool inRuns)
     {
-        var (walk, bytes, isOver) = (new DeadKeyWalk(inRuns), 0L, false);
+        var (walk, bytes, isOver) = (new DeadKeyWalk(), 0L, false);
         return _commits.RunAsync<long>(
             new(0, Shed, _ => bytes) { GivesRoomBack = true, IsUnfinished = _ => !isOver },
             _ => 0
@@ -380,8 +380,8 @@ public sealed partial class EventualReplica
                 _isSealed
                 || CrdtReading.IsCrdt(Options.Policy) // the tombstone of a data type needs its content
                 || WriteRefusal.CheckWrite(_clock) is not null
-                || (inRuns && Options.Memory.Level >= MemoryLevel.Full)
-                || walk.Step(batch, _clock.Now().Add(-age), (key, dead) => bytes += batch.Shed(key, dead));
+                || (inRuns && (Options.Memory.Level >= MemoryLevel.Full || !HasRoomForTombstones()))
+                || walk.Step(batch, _clock.Now().Add(-age), inRuns, (key, dead) => bytes += batch.Shed(key, dead));
             return bytes;
         }
     }
@@ -698,7 +698,7 @@ public sealed partial class EventualReplica
         {
             case RoundStep.Begin:
                 if (_round != request.Round)
-                    (_round, _roundMark, _forgetting) = (request.Round, new(batch.Next.Value - 1), new(inRuns: true));
+                    (_round, _roundMark, _forgetting) = (request.Round, new(batch.Next.Value - 1), new());
                 return new(outcome, batch.Standing.Epoch, 0, IsComplete: true) { Mark = _roundMark };
             case RoundStep.Enter:
                 batch.Change(batch.Standing with { Epoch = Math.Max(standing.Epoch, request.Epoch) });
@@ -714,7 +714,7 @@ public sealed partial class EventualReplica
     private RoundAnswer Forget(ReplicaBatch batch, RoundRequest request)
     {
         List<ReadOnlyMemory<byte>> dead = [];
-        var isComplete = _forgetting.Step(batch, request.NotAfter, (key, stored) =>
+        var isComplete = _forgetting.Step(batch, request.NotAfter, HasRoomForTombstones(), (key, stored) =>
         {
             if (stored.Lsn <= _roundMark)
                 dead.Add(key);

@@ -117,6 +117,34 @@ public sealed partial class EventualReplica : IRunOwner
         }
     }
 
+    /// <summary>
+    /// Whether more dead keys of runs may go. Each leaves a tombstone in the table, and its space returns only after a
+    /// flush and a rewrite of its file. Both must still fit. Call it without the gate.
+    /// </summary>
+    private bool HasRoomForTombstones()
+    {
+        long needed;
+        lock (_gate)
+            needed = _store.FlushBytes + (Math.Min(_store.Bytes, Options.Runs?.Sizes.FileBytes ?? 0) / 2);
+        return !HasRuns || _runFiles!.HasRoom(needed);
+    }
+
+    /// <summary>Whether the disk is full, and a checkpoint with its copy frees some of it. Takes the gate.</summary>
+    private bool WouldFreeFullDisk()
+    {
+        lock (_gate)
+        {
+            // States may have shrunk without a record.
+            if (
+                _checkpointedBytes - _store.Bytes <= Options.Wal.FirstSegmentBytes
+                && !_log.HasMuchToGiveBack(HasRuns ? 0 : _store.Bytes, _applied.Next)
+            )
+                return false;
+        }
+
+        return _runFiles is { } files && files.Room.Measure().IsFull;
+    }
+
     private static bool IsUnreadable(Exception exception) =>
         exception is WalCorruptionException or IOException or ObjectDisposedException;
 

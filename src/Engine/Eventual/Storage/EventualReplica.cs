@@ -42,6 +42,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private readonly MemoryAccount _account;
     private ReplicaStanding _standing;
     private Lsn _applied;
+    private long _checkpointedBytes; // of the states in the newest checkpoint
     private bool _isTorn;
     private bool _disposed;
     private int _checkpointing;
@@ -227,10 +228,18 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <summary>Whether enough was logged or deleted since the last checkpoint to write another.</summary>
     public bool ShouldCheckpoint()
     {
+        bool isDue;
+        long stateBytes;
         lock (_gate)
-            return _store.Stack is { HasReplacedFiles: true }
-                || _log.ShouldCheckpoint(_store.Bytes + _requests.Figures.Bytes)
-                || _log.ShouldShrink(_store.Bytes, _applied.Next);
+        {
+            stateBytes = _store.Bytes;
+            isDue =
+                _store.Stack is { HasReplacedFiles: true }
+                || _log.ShouldCheckpoint(stateBytes + _requests.Figures.Bytes)
+                || _log.ShouldShrink(stateBytes, _applied.Next);
+        }
+
+        return (isDue || WouldFreeFullDisk()) && (HasRuns || _runFiles?.Room.WouldRefuseCheckpoint(stateBytes) != true);
     }
 
     /// <summary>
@@ -258,10 +267,16 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                     _runFiles.ChangeCheckpoints(Write);
             }
 
+            _runFiles?.Room.NoteCheckpoint();
             _runFiles?.Sweep();
             return start;
 
             void Write() => start = WriteCheckpoint(pace, cancellationToken);
+        }
+        catch (DiskFullException) when (!HasRuns)
+        {
+            _runFiles?.Room.NoteRefusedCheckpoint(GetFigures().Bytes);
+            throw;
         }
         finally
         {
@@ -298,6 +313,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     {
         _account.Set(_store.AllocatedBytes + _conflicts.Bytes + _requests.Figures.Bytes);
         Options.Runs?.Cache.Trim();
+        if (HasRuns)
+            _runFiles!.Room.ClaimWithFlush(_store.Bytes, _store.FlushBytes);
+        else
+            _runFiles?.Room.Claim(_store.Bytes, hasRuns: false);
     }
 
     private Lsn WriteCheckpoint(CheckpointPace? pace, CancellationToken cancellationToken)
@@ -306,6 +325,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         byte[] meta;
         long stateBytes;
         var block = new PayloadWriter();
+        var freesFullDisk = WouldFreeFullDisk();
         FlushFrozen();
         lock (_gate)
         {
@@ -335,6 +355,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             writer.WriteBlock(block.Written);
             WriteRequests(writer, block, cancellationToken);
         });
+        lock (_gate)
+            _checkpointedBytes = stateBytes;
+        if (freesFullDisk)
+            _log.AskToShrink();
         _log.Trim(stateBytes, start.Next, pace, cancellationToken);
         return start;
     }
@@ -431,6 +455,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
                 foreach (var block in checkpoint.ReadBlocks())
                     Load(block);
                 (_standing, _applied, found) = (ReplicaStanding.Decode(checkpoint.Meta), checkpoint.Lsn, true);
+                _checkpointedBytes = _store.Bytes;
             }
         }
 

@@ -224,7 +224,7 @@ internal sealed partial class EventualStore
 
     private void Flush(StateTable frozen)
     {
-        Stack!.Layers.Directory.EnsureRoom(frozen.AllocatedBytes);
+        Stack!.Layers.Directory.EnsureRoom(frozen.RunBytes);
         using var writer = new RunWriter(Stack.Layers.Directory);
         var (flush, buffer) = (Stack.Threshold.Next, new PayloadWriter());
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)

@@ -45,6 +45,9 @@ internal sealed partial class EventualStore(Lock gate)
 
     public long AllocatedBytes => Table.AllocatedBytes + (_frozen?.AllocatedBytes ?? 0);
 
+    /// <summary>About what a flush of the tables would write.</summary>
+    public long FlushBytes => Table.RunBytes + (_frozen?.RunBytes ?? 0);
+
     /// <summary>Replaces the state of a key, or removes the key.</summary>
     /// <param name="key">The key. The store keeps its memory.</param>
     /// <param name="before">Its present state, which the caller has read outside the gate.</param>

@@ -278,7 +278,7 @@ internal sealed class GroupCommit<TBatch>
     private void Append(WalBatch records, bool mayUseReserve)
     {
         if (mayUseReserve)
-            _log.EnsureRoomFromReserve(records.Bytes.Length);
+            _log.Allocate(records.Bytes.Length, LogRoom.Threshold);
         else if (_log.Status == WalStatus.DiskFull)
             _log.EnsureRoom(records.Bytes.Length); // what is left of the active segment may belong to the reserve
         _log.Append(records);

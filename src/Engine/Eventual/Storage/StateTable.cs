@@ -6,6 +6,9 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>States in memory, sorted by the leaves of the tree over them. Not thread-safe.</summary>
 internal sealed class StateTable
 {
+    /// <summary>About what a run adds to a key and its state.</summary>
+    private const int RunBytesPerKey = 64;
+
     private readonly SortedList<ReadOnlyMemory<byte>, StoredKey>?[] _leaves = new SortedList<
         ReadOnlyMemory<byte>,
         StoredKey
@@ -13,6 +16,9 @@ internal sealed class StateTable
 
     /// <summary>About the memory that it takes.</summary>
     public long AllocatedBytes { get; private set; }
+
+    /// <summary>About the size of its run, if nothing compresses.</summary>
+    public long RunBytes { get; private set; }
 
     public static int LeafOf(ReadOnlyMemory<byte> key) => MerkleTree.LeafOf(XxHash3.HashToUInt64(key.Span));
 
@@ -24,7 +30,7 @@ internal sealed class StateTable
     {
         ref var leaf = ref _leaves[LeafOf(key)];
         if (leaf is not null && leaf.Remove(key, out var old))
-            AllocatedBytes -= BytesOf(key, old);
+            Count(key, old, -1);
 
         if (stored is null)
         {
@@ -33,7 +39,7 @@ internal sealed class StateTable
         }
 
         (leaf ??= new(KeyComparer.Instance)).Add(key, stored);
-        AllocatedBytes += BytesOf(key, stored);
+        Count(key, stored, 1);
     }
 
     /// <summary>The keys of a leaf after <paramref name="after"/>, in order.</summary>
@@ -44,6 +50,10 @@ internal sealed class StateTable
 
     public bool HasKeysIn(int leaf) => _leaves[leaf] is not null;
 
-    private static int BytesOf(ReadOnlyMemory<byte> key, StoredKey stored) =>
-        key.Length + stored.Encoded.Length + EventualReplicaFigures.OverheadPerKey;
+    private void Count(ReadOnlyMemory<byte> key, StoredKey stored, int sign)
+    {
+        var bytes = key.Length + stored.Encoded.Length;
+        AllocatedBytes += sign * (bytes + EventualReplicaFigures.OverheadPerKey);
+        RunBytes += sign * (bytes + RunBytesPerKey);
+    }
 }

@@ -78,6 +78,10 @@ internal sealed class ReplicaRoom : IDisposable
             ? Math.Max(Math.Min(stateBytes, _storage.Sizes.FileBytes), Volatile.Read(ref _flushClaim))
             : Math.Max(0, stateBytes - (_log.ReservedFreeBytes / 2));
 
+    /// <summary>The same with runs, for a replica that frees no file without a flush.</summary>
+    public void ClaimWithFlush(long stateBytes, long flushBytes) =>
+        _claim.Bytes = Math.Min(stateBytes, _storage.Sizes.FileBytes) + flushBytes;
+
     /// <summary>A checkpoint without runs has filled the disk and was given up.</summary>
     public void NoteRefusedCheckpoint(long stateBytes) => _refused = new(stateBytes, Measure().WithReserve);
 
