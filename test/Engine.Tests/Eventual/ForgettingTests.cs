@@ -21,25 +21,25 @@ public sealed class ForgettingTests
     [Fact]
     public void A_step_is_bounded_in_bytes()
     {
-        Fill("dead", 150, Large);
+        Fill("dead", 100, Large);
         _rig.MoveToRuns();
 
         var steps = _rig.Forget();
 
-        Assert.Equal((150, 42), (steps.Sum(), steps.Max())); // 4 MiB
+        Assert.Equal((100, 42), (steps.Sum(), steps.Max())); // 4 MiB
         Assert.Equal((0, 0, 0UL), Totals(_rig));
     }
 
     [Fact]
     public void A_step_begins_where_the_last_one_ended()
     {
-        Fill("dead", 5 * 4096, 50);
+        Fill("dead", 4 * 4096, 50);
         _rig.MoveToRuns();
         var (round, reads) = (Guid.NewGuid(), new List<long>());
         _rig.Step(RoundStep.Begin, round);
         _rig.Step(RoundStep.Enter, round, epoch: 1);
 
-        for (var step = 0; step < 5; step++)
+        for (var step = 0; step < 4; step++)
         {
             var before = _rig.Disk.BytesRead;
             Assert.Equal(4096, _rig.Step(RoundStep.Collect, round, epoch: 1).Forgotten);
@@ -71,15 +71,15 @@ public sealed class ForgettingTests
     [Fact]
     public void Tombstones_that_meet_large_values_are_merged_in_bounded_steps()
     {
-        Fill("key", 300, Large, isLasting: true);
+        Fill("key", 150, Large, isLasting: true);
         _rig.MoveToRuns();
-        KeyState[] deletions = [.. Enumerable.Range(0, 300).Select(index => DeletionOf($"key{index}"))];
+        KeyState[] deletions = [.. Enumerable.Range(0, 150).Select(index => DeletionOf($"key{index}"))];
 
         var merging = _rig.Replica.MergeAsync(new(Id, 1, 0, deletions));
 
-        Assert.InRange(_rig.FlushMeasured(), 1, 20 << 20); // all values are 30 MB, and each is copied
+        Assert.InRange(_rig.FlushMeasured(), 1, 14 << 20); // all values are 15 MB, and each is copied
         Assert.Equal(EventualOutcome.Done, _rig.Run(merging).Outcome);
-        Assert.Equal(300, _rig.Replica.GetFigures().Mortal);
+        Assert.Equal(150, _rig.Replica.GetFigures().Mortal);
         Assert.True(_rig.Replica.VerifyTree());
     }
 

@@ -74,13 +74,16 @@ internal sealed class ReplicaRig
     public static ReplicaRig New(ConflictPolicy policy = ConflictPolicy.Siblings) =>
         new(new FaultyFileSystem(), policy, ReplicaStanding.First);
 
-    /// <summary>With the sizes of a server, and runs without a cache.</summary>
+    /// <summary>With the reserve of a server, and runs without a cache. Large segments are slow to simulate.</summary>
     public static ReplicaRig OnRuns() =>
         new(
             new FaultyFileSystem(),
             ConflictPolicy.Siblings,
             ReplicaStanding.First,
-            wal: WalOptions.Default,
+            wal: WalOptions.Default with
+            {
+                MaxSegmentBytes = 256 << 10,
+            },
             hasRuns: true
         );
 
