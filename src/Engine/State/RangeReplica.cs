@@ -624,7 +624,14 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 return false;
         }
 
-        return RunFiles is { } files && files.Room.Measure().IsFull;
+        try
+        {
+            return RunFiles is { } files && files.Room.Measure().IsFull;
+        }
+        catch (IOException)
+        {
+            return false; // the replica was deleted meanwhile
+        }
     }
 
     /// <summary>

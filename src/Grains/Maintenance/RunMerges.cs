@@ -20,7 +20,7 @@ internal sealed class RunMerges(
     protected override TimeSpan Period => options.MaintenanceInterval;
 
     protected override Task RoundAsync(CancellationToken stopping) =>
-        storage.Runs.Owners.Any(owner => owner.RunFiles!.HasFiles)
+        storage.Runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
             ? Task.Factory.StartNew(
                 () => Merge(stopping),
                 stopping,
