@@ -17,9 +17,11 @@ internal sealed record EventBatch(
     public StreamId StreamId => Stored.Stream;
 
     /// <summary>How many of the events this activation has handled in earlier calls. They are left out.</summary>
+    [field: NonSerialized]
     public int Handled { get; set; }
 
     /// <summary>The index of the event that was given out last, until its taker asks for the next one.</summary>
+    [field: NonSerialized]
     public int? InHandler { get; private set; }
 
     /// <summary>The batches of a call. With <c>BatchContainerBatchSize</c>, Orleans sends several at once.</summary>

@@ -71,7 +71,7 @@ public abstract class SubscriberGrain(IPersistentState<List<Subscribed>> subscri
             await handle.ResumeAsync((each, _) => HandleAsync(each));
     }
 
-    public async Task<Guid> SubscribeAsync(string provider, string stream, bool takesBatches)
+    public async Task<Guid> SubscribeAsync(string provider, string stream, bool takesBatches = false)
     {
         subscribed.State.Add(new(provider, stream));
         await subscribed.WriteStateAsync();
