@@ -87,6 +87,10 @@ public readonly record struct LeaseRows(string Keyspace, string Name)
             ContentType = version.ToString(),
         };
 
+    /// <summary>The writes that remove rows of keys, unless these rows or the head have changed.</summary>
+    internal KeyWrite[] Removal(Timestamp head, IEnumerable<ScanItem> rows) =>
+        [Put(Head, IfVersion(head)), .. rows.Select(row => Delete(row.Key, IfVersion(row.Version)))];
+
     /// <summary>The version with which the key of a row belongs to the lease.</summary>
     internal static Timestamp VersionOfKey(ScanItem row) =>
         Timestamp.TryParse(row.ContentType, out var version) ? version : row.Version;

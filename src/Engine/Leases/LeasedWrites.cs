@@ -246,11 +246,7 @@ public sealed class LeasedWrites(
         }
 
         // The put has no effect yet, whatever becomes of this write.
-        KeyWrite[] writes =
-        [
-            LeaseRows.Put(lease.Head, LeaseRows.IfVersion(list.Head)),
-            .. left.Select(row => LeaseRows.Delete(row.Key, LeaseRows.IfVersion(row.Version))),
-        ];
+        var writes = lease.Removal(list.Head, left);
         var result = await ranges.WriteAsync(lease.Keyspace, writes, idempotency: null, budget, cancellationToken);
         return result.Failure is { Code: not ErrorCode.VersionMismatch } unwritten
             ? Failure.NotApplied(ErrorCode.Unavailable, $"no room could be made in the lease: {unwritten.Detail}")

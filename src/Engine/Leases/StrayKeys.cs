@@ -48,22 +48,40 @@ internal sealed class StrayKeys(ILeaseRanges ranges, int maxKeys)
             if (list.Failure is { Code: not ErrorCode.KeyspaceNotFound } unread)
                 return unread;
 
-            // Damage can take this row alone. No reaper knows such a lease, and no holder can renew it.
+            // This row decides whether the lease lives. Damage can take it without the head, or the head without it.
             var alive = await ranges.ReadAsync(lease.Keyspace, lease.Alive, budget, cancellationToken);
             if (alive.Failure is { Code: not ErrorCode.KeyspaceNotFound } unknown)
                 return unknown;
-            if (list.Head.IsZero || !alive.Found)
-                return await DeleteAsync(keyspace, open, budget, cancellationToken);
+            if (!alive.Found)
+                return (list.Head.IsZero ? null : await EndAsync(lease, budget, cancellationToken))
+                    ?? await DeleteAsync(keyspace, open, budget, cancellationToken);
+            if (list.Head.IsZero)
+            {
+                KeyWrite[] head = [LeaseRows.Put(lease.Alive, LeaseRows.IfExists), LeaseRows.Put(lease.Head)];
+                if (await TryWriteAsync(lease, head, budget, cancellationToken) is { } headless)
+                    return headless;
+                continue;
+            }
 
             var rows = list.Rows.ToDictionary(row => row.Key, LeaseRows.VersionOfKey, KeyComparer.Instance);
             Timestamp ListedVersion(ScanItem key) => rows.GetValueOrDefault(lease.RowOf(keyspace, key.Key).Key);
             open.RemoveAll(key => ListedVersion(key) == key.Version);
+            if (open.Count == 0)
+                return null;
             var joining = open.Where(key => !ListedVersion(key).IsZero)
                 .Concat(open.Where(key => ListedVersion(key).IsZero).Take(maxKeys - rows.Count))
                 .Take(KeysAtOnce)
                 .ToList();
             if (joining.Count == 0)
-                return await DeleteAsync(keyspace, open, budget, cancellationToken);
+            {
+                // A row stays when its key leaves. So a lease with few keys can have no room.
+                var (left, unasked) = await ranges.FindLeftAsync(list.Rows, budget, cancellationToken);
+                if (left.Count == 0)
+                    return unasked ?? await DeleteAsync(keyspace, open, budget, cancellationToken);
+                if (await TryWriteAsync(lease, lease.Removal(list.Head, left), budget, cancellationToken) is { } full)
+                    return full;
+                continue;
+            }
 
             var request = Rejoin(lease, list.Head, keyspace, joining);
             var result = await ranges.TransactAsync(request, budget, cancellationToken);
@@ -78,6 +96,24 @@ internal sealed class StrayKeys(ILeaseRanges ranges, int maxKeys)
         }
 
         return null;
+    }
+
+    /// <summary>Otherwise puts could still join the lease, and no reaper would delete their keys.</summary>
+    private async Task<Failure?> EndAsync(LeaseRows lease, TimeBudget budget, CancellationToken cancellationToken) =>
+        (
+            await new LeaseOperations(ranges).MarkEndedAsync(lease, WriteCondition.None, budget, cancellationToken)
+        ).Failure;
+
+    /// <returns>Null also if a condition has failed, because the caller reads the rows again.</returns>
+    private async Task<Failure?> TryWriteAsync(
+        LeaseRows lease,
+        KeyWrite[] rows,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var result = await ranges.WriteAsync(lease.Keyspace, rows, idempotency: null, budget, cancellationToken);
+        return result.Failure is { Code: not ErrorCode.VersionMismatch } unwritten ? unwritten : null;
     }
 
     /// <summary>Like a put, it checks and writes the head. So the lease cannot end without seeing the rows.</summary>

@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Time;
@@ -340,7 +341,9 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
         var damaged = living with { Name = Never[..^1] + "2" };
         await ranges.WriteAsync(damaged.Keyspace, [LeaseRows.Put(damaged.Head)], null, budget, token);
         Assert.Null(await strays.SettleAsync(damaged, "work", [await PutAsync("damaged")], budget, token));
-        await ranges.WriteAsync(damaged.Keyspace, [LeaseRows.Delete(damaged.Head)], null, budget, token);
+        Assert.True(
+            await ranges.ReadAsync(damaged.Keyspace, damaged.Head, budget, token) is { Failure: null, Found: false }
+        );
         await One.ExpectAsync(404, "GET /v1/kv/work/stray/damaged");
 
         async Task<ScanItem> PutAsync(string name)
@@ -348,6 +351,46 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
             var put = LeaseRows.Put(Encoding.ASCII.GetBytes($"stray/{name}"));
             return new(put.Key, (await ranges.WriteAsync("work", [put], null, budget, token)).Version, "", default);
         }
+    }
+
+    [Theory]
+    [InlineData("full")]
+    [InlineData("headless")]
+    public async Task A_stray_key_stays_with_a_living_lease_that_is_full_of_deleted_keys_or_lacks_its_head(string state)
+    {
+        var (ranges, token) = (_cluster.Service<ILeaseRanges>(0), TestContext.Current.CancellationToken);
+        var (id, budget) = (await One.GrantAsync(), new TimeBudget(TimeProvider.System, Hanging.Limit));
+        var (lease, strays) = (LeaseRows.Of("system.leases", id), new StrayKeys(ranges, maxKeys: 2));
+        await One.ExpectAsync(201, $"PUT /v1/kv/work/swept-{state}/listed?lease={id}", "1");
+        if (state == "full")
+        {
+            await One.ExpectAsync(201, $"PUT /v1/kv/work/swept-{state}/deleted?lease={id}", "1");
+            await One.ExpectAsync(204, $"DELETE /v1/kv/work/swept-{state}/deleted");
+        }
+        else
+        {
+            await ranges.WriteAsync(lease.Keyspace, [LeaseRows.Delete(lease.Head)], null, budget, token);
+        }
+
+        var put = LeaseRows.Put(Encoding.ASCII.GetBytes($"swept-{state}/stray")) with { LeaseDigest = lease.Digest };
+        var version = (await ranges.WriteAsync("work", [put], null, budget, token)).Version;
+
+        Assert.Null(await strays.SettleAsync(lease, "work", [new(put.Key, version, "", default)], budget, token));
+
+        Assert.Equal([$"work/swept-{state}/listed", $"work/swept-{state}/stray"], await One.KeysOfAsync(id));
+        await One.ExpectAsync(204, $"DELETE /v1/leases/{id}");
+        await One.ExpectAsync(404, $"GET /v1/kv/work/swept-{state}/stray");
+    }
+
+    [Fact]
+    public async Task A_sweep_ends_although_an_eventual_keyspace_has_taken_the_name()
+    {
+        var (meta, token) = (_cluster.Service<MetaCache>(0), TestContext.Current.CancellationToken);
+        await One.ExpectAsync(201, "PUT /v1/keyspaces/renamed", "{'family':'eventual'}");
+
+        await meta.UpdateAsync(_ => SweepRow.AfterRestore("renamed", ["renamed"]), token);
+
+        await _cluster.UntilAsync(async () => (await meta.RefreshAsync(token)).Sweeps.Count == 0);
     }
 
     [Fact]

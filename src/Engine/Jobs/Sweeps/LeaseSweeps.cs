@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Leases;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -48,8 +49,9 @@ internal sealed partial class LeaseSweeps(
         var swept = new List<string>();
         foreach (var keyspace in row.Keyspaces)
         {
-            // A range that is split off meanwhile has a new id, and gets a pass of its own.
-            var open = (snapshot.FindActive(keyspace)?.Ranges ?? [])
+            // An eventual keyspace may have the name by now. A range that is split off gets a pass of its own.
+            var map = snapshot.FindActive(keyspace);
+            var open = (map?.Keyspace.Family == KeyspaceFamily.Strong ? map.Ranges : [])
                 .Select(range => (Range: range, Pass: PassOf(progress, range, mayEnd)))
                 .Where(each => !each.Pass.IsDone)
                 .ToList();
