@@ -138,12 +138,15 @@ public sealed partial class RangeReplica : IRunOwner
             _state.GivenUp.Enqueue(new(AppliedTimestamp, gaps));
     }
 
-    /// <summary>Puts mended runs in the place of others. Blocks.</summary>
+    /// <summary>
+    /// Puts mended runs in the place of others. Blocks. They must erase all that is given up by now: a peer leaves
+    /// those versions out, and without their gap the older ones would show.
+    /// </summary>
     /// <param name="stack">The layers from which they were made.</param>
     /// <param name="old">The runs that go.</param>
     /// <param name="mended">Those that come.</param>
     /// <param name="basis">Their threshold, and what no layer has any more with them.</param>
-    /// <returns>False if something else has changed the runs or the threshold first.</returns>
+    /// <returns>False if something else has changed the runs, the threshold or what is given up.</returns>
     internal bool TryMend(LayerStack stack, SortedRun[] old, SortedRun[] mended, MendingBasis basis)
     {
         _pace?.Hurry();
@@ -154,7 +157,7 @@ public sealed partial class RangeReplica : IRunOwner
                 if (
                     _state.Store.Stack != stack
                     || MendingBasis.Threshold != basis.Threshold
-                    || !_state.GivenUp.Take(basis.GivenUp.Length).SequenceEqual(basis.GivenUp)
+                    || !_state.GivenUp.SequenceEqual(basis.GivenUp)
                     || !stack.TryReplace(new(RunFiles!, [], old), mended)
                 )
                     return false;

@@ -108,6 +108,6 @@ internal sealed class DamagedPartitions(
             slot?.Touch();
         }
 
-        void KeepDamaged() => EventualHostLog.DamageGivenUp(Logger, range, files.KeepDamagedRuns(range));
+        void KeepDamaged() => EventualHostLog.DamageGivenUp(Logger, range, files.KeepRuns(range));
     }
 }

@@ -268,22 +268,17 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         return true;
     }
 
-    /// <summary>Gives the damaged runs of a replica second names, under which only an operator deletes them.</summary>
+    /// <summary>
+    /// Gives the runs of a replica second names, under which only an operator deletes them. That includes the sound
+    /// ones: they have the states that a damaged block may have replaced, and a small file may cover all keys.
+    /// </summary>
     /// <returns>Their new directory.</returns>
-    public string KeepDamagedRuns(RangeId range)
+    public string KeepRuns(RangeId range)
     {
         var (directory, aside) = (DirectoryOf(range), AsidePathOf(range, Guid.NewGuid()));
         Files.CreateDirectory(aside);
-        foreach (var mark in Files.ListFiles(directory))
-        {
-            if (
-                WalFileNames.TryParseDamagedRun(mark, out var id)
-                && WalFileNames.Run(id) is var name
-                && Files.FileExists(Path.Combine(directory, name))
-            )
-                Files.Link(Path.Combine(directory, name), Path.Combine(aside, name));
-        }
-
+        foreach (var name in Files.ListFiles(directory).Where(name => WalFileNames.TryParseRun(name, out _)))
+            Files.Link(Path.Combine(directory, name), Path.Combine(aside, name));
         Files.SyncDirectory(aside);
         Files.SyncDirectory(_rangesDirectory);
         return aside;

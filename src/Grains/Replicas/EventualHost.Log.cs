@@ -108,7 +108,7 @@ internal static partial class EventualHostLog
     [LoggerMessage(
         2118,
         LogLevel.Warning,
-        "partition {Partition} goes on without the keys of its damaged blocks; their files stay in {Path}"
+        "partition {Partition} goes on without the keys of its damaged blocks; its old runs stay in {Path}"
     )]
     public static partial void DamageGivenUp(ILogger logger, RangeId partition, string path);
 

@@ -106,7 +106,8 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
 
         Assert.Equal(Keys, await CountAsync());
         Assert.Equal(["v"], await _client.ValuesAsync(1, "meanwhile", EventualLevel.All));
-        Assert.All(Nodes, node => Assert.Single(Directory.GetFiles(AsideOf(node), "*.run")));
+        Assert.All(Nodes, node => Assert.NotEmpty(Directory.GetFiles(AsideOf(node), "*.run")));
+        Assert.Contains(Nodes, node => Directory.GetFiles(AsideOf(node), "*.run").Length > 1); // sound runs stay too
         Assert.All(Nodes, node => Assert.Equal(0, _cluster.Service<NodeStorage>(node).Runs.DamagedReplicas));
     }
 

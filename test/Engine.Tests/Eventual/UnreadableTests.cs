@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;
@@ -87,6 +88,30 @@ public sealed class UnreadableTests
         };
         trio.Open(trio.Configuration.Members[2], ReplicaStanding.Later);
         Assert.False(trio.HasSoundMemberBeside("node1"));
+    }
+
+    [Fact]
+    public void Giving_up_a_damaged_filter_loses_no_key()
+    {
+        var rig = OnRuns();
+        foreach (var run in Enumerable.Range(0, 200).Chunk(100))
+        {
+            foreach (var index in run)
+                rig.Write(Put($"key{index}", "value"));
+            rig.MoveToRuns();
+        }
+
+        rig.Checkpoint();
+        var layers = ((IRunOwner)rig.Replica).Stack!.Layers;
+        var file = layers.Runs[0].Files[0];
+        var root = new RunBlock(layers.Directory.Read(file, file.Root, ReadMode.PastCache, isIndex: true)!);
+        rig.Disk.FlipBit($"/eventual/{WalFileNames.Run(file.Id)}", root[0].Filter.Offset, bit: 0);
+        Assert.Equal(EventualOutcome.Unable, rig.Replica.Read(new(Id, 1, "key1"u8.ToArray())).Outcome);
+
+        Assert.True(rig.Run(rig.Replica.TryGiveUpDamageAsync(() => { }, () => { })));
+
+        Assert.Equal((200, false), (rig.Replica.GetFigures().Keys, rig.Replica.HasDamagedRun));
+        Assert.All(Enumerable.Range(0, 200), index => Assert.False(rig.Read($"key{index}").IsEmpty));
     }
 
     [Fact]

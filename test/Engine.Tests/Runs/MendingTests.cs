@@ -6,8 +6,10 @@ using GrainDb.Engine.Tests.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Simulation.Disks;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace GrainDb.Engine.Tests.Runs;
@@ -121,6 +123,37 @@ public sealed class MendingTests
             Assert.Equal(34, again.Content().Count);
             if (replica.Disk.Operations <= failing)
                 return;
+        }
+    }
+
+    [Fact]
+    public void A_gap_that_is_given_up_while_a_peer_fills_it_shows_no_older_value()
+    {
+        var (damaged, peer, time) = (new DiskReplica(new()), new DiskReplica(new()), new FakeTimeProvider());
+        DiskReplica[] both = [damaged, peer];
+        foreach (var replica in both)
+        {
+            replica.Write(1, RangeRig.Put("k", "old"));
+            replica.Replica.Flush();
+            replica.Write(2, RangeRig.Put("k", "new"));
+            replica.Checkpoint();
+        }
+
+        damaged.Damage(damaged.RunPaths[1], 0);
+        var lost = damaged.FindLost();
+        var mending = new ReplicaMending(damaged.Replica, [new(ReplicaTrio.IdOf("node2"), GiveUpAndRead)], time);
+
+        damaged.Await(() => mending.MendAsync(CancellationToken.None), peer);
+
+        Assert.Throws<GrainDbException>(() => damaged.Decide(store => store.Get(DiskReplica.Bytes("k"), new(2))));
+        Assert.Null(damaged.Mend());
+        Assert.Empty(damaged.Content());
+
+        Task<GapPage> GiveUpAndRead(GapRequest request)
+        {
+            foreach (var replica in both)
+                replica.GiveUp(3, lost);
+            return GapPages.ReadAsync(peer.Replica, request, time);
         }
     }
 

@@ -90,7 +90,7 @@ public sealed partial class EventualReplica : IRunOwner
     /// another replica may still read them. The next checkpoint makes that durable.
     /// </summary>
     /// <param name="progress">Called for each key. It may throw.</param>
-    /// <param name="keepDamaged">Keeps the damaged files for the operator.</param>
+    /// <param name="keepDamaged">Keeps the old runs for the operator.</param>
     /// <returns>False if it must be tried again.</returns>
     /// <exception cref="DiskFullException">The other states do not fit on the disk a second time.</exception>
     internal async Task<bool> TryGiveUpDamageAsync(Action progress, Action keepDamaged)

@@ -210,8 +210,7 @@ internal sealed partial class EventualStore
         }
         catch (WalCorruptionException)
         {
-            stored = null;
-            return false;
+            return TryFindWithoutFilters(key, out stored);
         }
     }
 
@@ -220,6 +219,24 @@ internal sealed partial class EventualStore
     {
         lock (gate)
             return Stack is null ? null : new(Stack.Layers, table: null, Stack.Threshold);
+    }
+
+    /// <summary>A damaged filter fails each lookup in its section, but hides no state. Reads only runs.</summary>
+    private bool TryFindWithoutFilters(ReadOnlyMemory<byte> key, out StoredKey? stored)
+    {
+        using var view = OpenRuns()!;
+        var (cursor, row) = (view.NewCursor(ReadMode.ThroughCache), StateRows.KeyOf(StateTable.LeafOf(key), key.Span));
+        try
+        {
+            cursor.Seek(row, Timestamp.Max);
+            stored = cursor.IsAt(row) ? StateRows.Read(cursor.Read()) : null;
+            return true;
+        }
+        catch (WalCorruptionException)
+        {
+            stored = null;
+            return false;
+        }
     }
 
     private void Flush(StateTable frozen)

@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Jobs.Damage;
 /// </summary>
 internal sealed class ReplicaMending(RangeReplica replica, IReadOnlyList<GapPeer> peers, TimeProvider time)
 {
-    private const string Overtaken = "its runs or its GC threshold have changed meanwhile";
+    private const string Overtaken = "a merge, a GC threshold or a give-up has come first";
 
     /// <summary>Does all that is possible now.</summary>
     /// <returns>Why something is left; null if nothing is.</returns>
@@ -26,6 +26,8 @@ internal sealed class ReplicaMending(RangeReplica replica, IReadOnlyList<GapPeer
         var left = replica.MendingBasis.GivenUp is [_, ..] givenUp
             ? await EraseAsync(givenUp, cancellationToken)
             : null;
+        if (left is not null)
+            return left; // no gap may go before the versions that were given up
         List<long> damaged;
         using (var moment = Begin())
             damaged = [.. FilesOf(moment).Where(file => file.IsDamaged).Select(file => file.File.Id)];

@@ -25,8 +25,8 @@ internal sealed class StrandedPartitions(
     {
         if (stranded is [])
             yield break;
-        yield return "Eventual partitions lose the writes that only their damaged files have. "
-            + "The nodes keep these files in ranges/ID.aside-*.";
+        yield return "Eventual partitions lose the writes that only their damaged files have, "
+            + "and each key that these may have changed. The nodes keep the old files in ranges/ID.aside-*.";
         yield return "Such a partition serves no reads until all its nodes are up.";
         if (stranded.Exists(each => each.Source is null))
             yield return "Eventual partitions of which no replica can be read begin empty.";
