@@ -41,13 +41,16 @@ internal static class RunCheckpoint
     /// They may be ahead of it then, so the owner's replay must not depend on them. Blocks. Call it within
     /// <see cref="RunDirectory.ChangeCheckpoints"/>.
     /// </summary>
-    public static void Amend(WriteAheadLog log, LayerStack stack)
+    /// <param name="log">The replica's log.</param>
+    /// <param name="stack">Its runs.</param>
+    /// <param name="lastDependent">The last record whose replay does depend on them. The checkpoint needs it.</param>
+    public static void Amend(WriteAheadLog log, LayerStack stack, Lsn lastDependent)
     {
         if (!stack.HasReplacedFiles && !log.KeepsOlderCheckpoint)
             return;
         using (var newest = log.OpenNewestCheckpoint())
         {
-            if (newest is not { HasRuns: true })
+            if (newest is not { HasRuns: true } || newest.Lsn < lastDependent)
                 return;
         }
 

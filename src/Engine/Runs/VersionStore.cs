@@ -41,11 +41,14 @@ internal sealed partial class VersionStore : IDisposable
 
     public bool CanReadAt(Timestamp at) => Table.CanReadAt(at);
 
-    /// <summary>Begins an empty store with runs.</summary>
+    /// <summary>
+    /// Begins an empty store with runs. The manifest's threshold may be ahead of its checkpoint. So the store gets
+    /// layers also if no run is left: a table that collects would refuse the versions that the replay still brings.
+    /// </summary>
     public void Load(RunDirectory directory, RunManifest manifest)
     {
         Table.SetGcThreshold(manifest.GcThreshold);
-        if (manifest.Runs is not [])
+        if (manifest.Runs is not [] || !manifest.GcThreshold.IsZero)
             Stack = new(directory, manifest);
     }
 

@@ -242,9 +242,9 @@ public sealed partial class RangeReplica : IRunOwner
         }
         catch (DiskFullException)
         {
-            if (state.LastThresholdUse <= Log.CheckpointLsn)
+            if (Options.Runs!.MayAmendCheckpoints)
             {
-                RunCheckpoint.Amend(Log, state.Store.Stack!);
+                RunCheckpoint.Amend(Log, state.Store.Stack!, state.LastThresholdUse);
                 Log.TruncatePrefix(KeptAfter(Log.CheckpointLsn));
             }
 

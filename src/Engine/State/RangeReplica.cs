@@ -319,6 +319,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         _state = state;
         _unloaded = null;
         _account.Release();
+        RunFiles?.Room.NoteFlush(lackingBytes: 0); // the tables that did not fit are gone
         CountMemory();
     }
 

@@ -1,5 +1,7 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Runs;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.Logging;
@@ -10,6 +12,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class RunMerges(
     NodeStorage storage,
     NodeReplicas replicas,
+    MetaCache meta,
     StorageOptions options,
     TimeProvider time,
     ILogger<RunMerges> logger
@@ -19,8 +22,10 @@ internal sealed class RunMerges(
 
     protected override TimeSpan Period => options.MaintenanceInterval;
 
-    protected override Task RoundAsync(CancellationToken stopping) =>
-        storage.Runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
+    protected override Task RoundAsync(CancellationToken stopping)
+    {
+        storage.Runs.MayAmendCheckpoints = meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false;
+        return storage.Runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
             ? Task.Factory.StartNew(
                 () => Merge(stopping),
                 stopping,
@@ -28,6 +33,7 @@ internal sealed class RunMerges(
                 TaskScheduler.Default
             )
             : Task.CompletedTask;
+    }
 
     private void Merge(CancellationToken stopping)
     {

@@ -59,6 +59,7 @@ internal sealed class NodeStorage : ILifecycleParticipant<ISiloLifecycle>
         {
             Use = options.RunUse,
             Reserve = reserve,
+            MayAmendCheckpoints = false, // until the catalog is known
             FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
             Failed = TellRunFailure,
             Blocking = DiskThreads.OfProcess.Run,

@@ -40,7 +40,8 @@ internal sealed class DiskReplica
         string directory = "/range",
         long budget = long.MaxValue,
         bool isUnfilled = false,
-        RunSizes? sizes = null
+        RunSizes? sizes = null,
+        bool replays = true
     )
     {
         var (time, memory) = (new FakeTimeProvider(), new MemoryGuard("node1", budget));
@@ -59,7 +60,8 @@ internal sealed class DiskReplica
         Acceptor = new(Replica, ReplicationOptions.Default, time, new LeaseMemory(time, time.GetTimestamp()));
         if (Replica.Promise.PromisedEpoch < Epoch)
             Replica.WritePromise(Replica.Promise with { PromisedEpoch = Epoch });
-        Acceptor.CommitAndApply(Replica.Log.LastLsn);
+        if (replays)
+            Acceptor.CommitAndApply(Replica.Log.LastLsn);
     }
 
     public FaultyFileSystem Disk { get; }

@@ -131,6 +131,55 @@ public sealed class GarbageTests
     }
 
     [Fact]
+    public void A_replay_behind_a_checkpoint_whose_runs_are_all_gone_loses_nothing_to_collection()
+    {
+        var replica = DeletedUnderLargeTable();
+        replica.Merge();
+        Assert.False(replica.TryCheckpoint());
+        Assert.Empty(replica.RunPaths);
+
+        var opened = new DiskReplica(replica.Disk.AfterProcessKill(), replays: false);
+        while (opened.Replica.AppliedLsn < opened.Replica.Log.LastLsn)
+        {
+            opened.Replica.CollectGarbageSlice(1000);
+            opened.Acceptor.CommitAndApply(opened.Replica.AppliedLsn.Next);
+        }
+
+        Assert.Equal(100, opened.Content().Count);
+    }
+
+    [Fact]
+    public void No_checkpoint_gets_runs_that_are_ahead_while_an_older_node_could_get_it()
+    {
+        var replica = DeletedUnderLargeTable();
+        replica.Storage.MayAmendCheckpoints = false;
+        replica.Merge();
+
+        Assert.False(replica.TryCheckpoint());
+
+        Assert.NotEmpty(replica.RunPaths);
+    }
+
+    [Fact]
+    public void A_snapshot_ends_the_claim_of_a_flush_that_did_not_fit()
+    {
+        var (leader, replica) = (New(), New());
+        leader.Write(10, RangeRig.Put("a", "small"));
+        leader.Write(20, RangeRig.Put("b", "small"));
+        leader.Replica.Flush();
+        leader.Checkpoint();
+        Put(replica, 10, "a", 200, Noise);
+        replica.LeaveFree(100_000);
+        Assert.Throws<DiskFullException>(replica.Replica.Flush);
+
+        leader.SendTo(replica);
+        replica.Storage.Relieve();
+
+        Assert.Equal(leader.Content(), replica.Content());
+        Assert.InRange(replica.Storage.Reserve.Bytes, 0, FileBytes);
+    }
+
+    [Fact]
     public void No_checkpoint_gets_a_threshold_that_would_make_its_replay_ignore_an_import()
     {
         var replica = New();
