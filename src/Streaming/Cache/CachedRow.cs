@@ -25,7 +25,7 @@ internal sealed class CachedRow(string key, long version, StreamId stream, int e
     /// <summary>Somebody else has deleted it: an operator, or the queue's former receiver.</summary>
     public bool IsGone { get; set; }
 
-    /// <summary>A cursor has given it out.</summary>
+    /// <summary>A cursor has given it out, and none was closed while it waited before it.</summary>
     public bool WasRead { get; set; }
 
     /// <summary>A subscriber has taken it.</summary>

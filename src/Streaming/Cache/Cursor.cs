@@ -108,6 +108,14 @@ internal sealed class Cursor(QueueCache cache, Lane lane, long start) : IQueueCa
         if (IsDisposed)
             return;
         IsDisposed = true;
+
+        // Orleans also closes the cursors of a stream that it takes for idle. Their subscribers have not left.
+        if (HasMoved && !_hasLeft && Delivery is null)
+        {
+            foreach (var row in lane.From(_next))
+                row.WasRead = false;
+        }
+
         cache.Close(lane, this);
     }
 }

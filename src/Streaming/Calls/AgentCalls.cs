@@ -81,6 +81,12 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
             if (context.Result is null)
                 cursor.Delivered();
         }
+        catch (ClientNotAvailableException exception) when (!context.TargetId.IsClient())
+        {
+            // The grain's handler has called a client. Orleans would take the grain for gone, and never call it again.
+            delivery.Failure = new OrleansException($"A client has gone: {exception.Message}", exception);
+            throw delivery.Failure;
+        }
         catch (Exception exception)
         {
             delivery.Failure = exception;

@@ -24,8 +24,10 @@ internal sealed class HandledEvents
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
             );
 
+        // A call that begins at an earlier row comes whole. Else that row would be followed by none of its successors.
+        var isRepetition = _counts.ContainsKey(batches[0].Key);
         foreach (var batch in batches)
-            batch.Handled = _counts.GetValueOrDefault(batch.Key);
+            batch.Handled = isRepetition ? _counts.GetValueOrDefault(batch.Key) : 0;
         _counts = batches.ToDictionary(batch => batch.Key, batch => batch.Handled, StringComparer.Ordinal);
         await (_call = CallAsync(context, batches, _counts));
     }

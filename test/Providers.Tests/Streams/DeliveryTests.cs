@@ -1,5 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Reflection;
+using GrainDb.Providers.Batches;
+using Orleans.Streams;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
@@ -97,6 +101,55 @@ public sealed class DeliveryTests(Hosts hosts)
 
         Task FailOnce(string? what) =>
             what is not null && failed.TryAdd(what, true) ? throw new InvalidOperationException() : Task.CompletedTask;
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_grain_whose_handler_calls_a_client_that_has_gone_stays_subscribed(Way way)
+    {
+        var (stream, attempts) = (new TestStream(hosts[way]), 0);
+        var gone = (Exception)
+            Activator.CreateInstance(
+                typeof(ClientNotAvailableException),
+                BindingFlags.Instance | BindingFlags.NonPublic,
+                binder: null,
+                ["an observer has gone"],
+                CultureInfo.InvariantCulture
+            )!;
+        var subscriber = await stream.SubscribeAsync(_ =>
+            Interlocked.Increment(ref attempts) == 1 ? Task.FromException(gone) : Task.CompletedTask
+        );
+
+        await stream.PublishAsync("1", "2");
+        await stream.DrainedAsync();
+
+        Assert.Equal(3, attempts);
+        await stream.AssertHeardAsync(subscriber, "1", "2");
+    }
+
+    [Fact]
+    public async Task A_batch_that_goes_back_behind_the_last_delivery_comes_whole()
+    {
+        var (stream, last) = (new TestStream(hosts[Way.OwnNode]), default(EventBatch));
+        var name = await stream.SubscribeAsync();
+        stream.Handlers.Calls[("DeliverBatch", name)] = call =>
+        {
+            last = (EventBatch)call.Request.GetArgument(2)!;
+            return call.Invoke();
+        };
+        await stream.PublishAsync("2");
+        await stream.AssertHeardAsync(name, "2");
+
+        // So does the first call after a queue has moved, with a BatchContainerBatchSize.
+        stream.Handlers.Calls[("DeliverBatch", name)] = call =>
+        {
+            var earlier = last! with { Key = "earlier", Stored = last!.Stored with { Events = ["1"] } };
+            var next = (EventBatch)call.Request.GetArgument(2)!;
+            call.Request.SetArgument(2, new BatchContainerBatch([earlier, last, next]));
+            return call.Invoke();
+        };
+        await stream.PublishAsync("3", "4");
+
+        await stream.AssertHeardAsync(name, "1", "2", "3");
     }
 
     [Theory, InlineData(Way.Network, "events"), InlineData(Way.OwnNode, "batched")]

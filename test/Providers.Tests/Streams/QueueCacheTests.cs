@@ -29,6 +29,28 @@ public sealed class QueueCacheTests
     }
 
     [Fact]
+    public void Rows_stay_if_the_agent_takes_their_stream_for_idle_while_a_subscriber_waits_for_values()
+    {
+        var rows = new[] { Add("a", 1), Add("b", 2), Add("c", 3) };
+        _cache.Tell(remind: false);
+        var (slow, fast) = (Open(rows[0]), Open(rows[0]));
+        foreach (var row in rows)
+        {
+            Assert.Same(row, Begin(fast).Rows[0]);
+            fast.Delivered();
+        }
+
+        Assert.Empty(Purge());
+        Assert.False(slow.MoveNext());
+
+        slow.Dispose();
+        fast.Dispose();
+
+        Assert.Empty(Purge());
+        Assert.Equal(["a"], KeysOf(_cache.Tell(remind: true)));
+    }
+
+    [Fact]
     public void Rows_go_only_when_the_agent_has_twice_shown_no_interest()
     {
         Add("a", 1);
