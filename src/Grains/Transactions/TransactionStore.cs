@@ -1,4 +1,3 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;

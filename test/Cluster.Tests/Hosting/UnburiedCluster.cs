@@ -1,5 +1,4 @@
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 

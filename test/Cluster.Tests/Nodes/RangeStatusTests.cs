@@ -1,6 +1,5 @@
 using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Grains.Nodes;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
