@@ -40,8 +40,8 @@ public sealed class GrainDbException : Exception
     public string Detail => Failure.Detail;
 
     /// <summary>
-    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. <see cref="Outcome"/> is about the
-    /// batch after them. Zero after other methods.
+    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. If any are, the outcome is
+    /// not <c>NotApplied</c>. Zero after other methods.
     /// </summary>
     public long Stored { get; internal set; }
 

@@ -66,6 +66,15 @@ public sealed partial class Keyspace<T>
 
             return batch.Count == 0 ? stored : stored + await StoreAsync(batch, ttl, cancellationToken);
         }
+        catch (GrainDbException refused) when (stored > 0 && refused.Outcome == Outcome.NotApplied)
+        {
+            // Only the last batch had no effect.
+            throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused)
+            {
+                Stored = stored,
+                Data = { [nameof(GrainDbException.Stored)] = stored },
+            };
+        }
         catch (Exception exception)
         {
             exception.Data[nameof(GrainDbException.Stored)] = stored;

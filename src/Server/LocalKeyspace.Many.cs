@@ -58,6 +58,15 @@ public sealed partial class LocalKeyspace<T>
 
             return batch.Count == 0 ? stored : stored + await StoreAsync(batch, cancellationToken);
         }
+        catch (GrainDbException refused) when (stored > 0 && refused.Failure.Outcome == Outcome.NotApplied)
+        {
+            // Only the last batch had no effect.
+            throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown })
+            {
+                Stored = stored,
+                Data = { [nameof(GrainDbException.Stored)] = stored },
+            };
+        }
         catch (Exception exception)
         {
             exception.Data[nameof(GrainDbException.Stored)] = stored;

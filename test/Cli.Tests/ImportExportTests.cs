@@ -121,7 +121,7 @@ public sealed class ImportExportTests(ClusterFixture fixture) : IDisposable
     {
         await _user
             .Piping($"{Rows("large", 2)}large/x,{new string('x', 1_100_000)}\nlarge/y,1")
-            .FailsAsync(3, "Stopped at line 4, with 2 rows stored", "import");
+            .FailsAsync(4, "Stopped at line 4, with 2 rows stored", "import");
 
         Assert.Equal(["large/0000", "large/0001"], (await _user.SucceedsAsync("scan", "large/", "--keys-only")).Lines);
     }

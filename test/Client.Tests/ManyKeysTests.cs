@@ -48,7 +48,7 @@ public sealed class ManyKeysTests(ClusterFixture fixture)
 
         var failure = await Assert.ThrowsAsync<GrainDbException>(() => texts.PutManyAsync(rows, null, Ending));
 
-        Assert.Equal(("value_too_large", 2), (failure.Code, failure.Stored));
+        Assert.Equal(("value_too_large", Outcome.Unknown, 2), (failure.Code, failure.Outcome, failure.Stored));
         Assert.Equal(2, await texts.CountAsync(KeyRange.Prefix("partly/"), Ending));
     }
 

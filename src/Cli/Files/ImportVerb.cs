@@ -2,6 +2,7 @@ using System.CommandLine;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
+using GrainDb.Client;
 
 namespace GrainDb.Cli.Files;
 
@@ -227,12 +228,14 @@ internal sealed class ImportVerb : KeyspaceVerb
 
             await importer.FlushAsync(cancellationToken);
         }
-        catch
+        catch (Exception exception)
         {
             output.Note(
                 $"Stopped at line {importer.BatchLine}, with {Shown.Count(importer.Imported, "row")} stored before it. "
                     + "You can import the file again."
             );
+            if (exception is GrainDbException { Outcome: Outcome.NotApplied } refused && importer.MayHaveStored)
+                throw new GrainDbException(refused.Failure with { Outcome = Outcome.Unknown }, refused);
             throw;
         }
 

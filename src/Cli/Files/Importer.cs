@@ -29,6 +29,9 @@ internal sealed class Importer(GrainDbClient client, string keyspace, bool isEve
     /// <summary>The first line of the current batch. All rows before it are stored.</summary>
     public long BatchLine { get; private set; } = 1;
 
+    /// <summary>Whether rows can be there although a flush was refused. Eventual rows are written one by one.</summary>
+    public bool MayHaveStored => Imported > 0 || (isEventual && _batch.Count > 1);
+
     public static bool HasExpired(Row row) => row.ExpiresAt <= DateTimeOffset.UtcNow;
 
     /// <summary>Whether the batch must be flushed before it takes this row.</summary>

@@ -20,8 +20,8 @@ public sealed class GrainDbException : Exception
     public Failure Failure { get; }
 
     /// <summary>
-    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. The outcome is about the batch
-    /// after them. Zero after other methods.
+    /// After <c>PutManyAsync</c>: how many rows from the first are certainly stored. If any are, the outcome is
+    /// not <c>NotApplied</c>. Zero after other methods.
     /// </summary>
     [Id(1)]
     public long Stored { get; internal set; }

@@ -28,13 +28,15 @@ public sealed record Gives(string Text) : Expected
         Assert.Equal(Text, scope.Strip(await run()));
 }
 
-/// <summary>The database refuses it with this code, about these keys, and nothing is applied.</summary>
+/// <summary>The database refuses it with this code, about these keys, by default without any effect.</summary>
 public sealed record Refused(string Code, params string[] Keys) : Expected
 {
     /// <summary>What a released method of the silo throws instead of its <c>GrainDbException</c>.</summary>
     public Type? InSilo { get; init; }
 
     public string Keyspace { get; init; } = "default";
+
+    public string Outcome { get; init; } = "NotApplied";
 
     public override async Task CheckAsync(Func<Task<string>> run, Way way, Scope scope)
     {
@@ -45,25 +47,25 @@ public sealed record Refused(string Code, params string[] Keys) : Expected
         {
             case Way.Client:
                 var client = Assert.IsType<ClientError>(thrown);
-                Assert.Equal((Code, "NotApplied"), (client.Code, $"{client.Outcome}"));
+                Assert.Equal((Code, Outcome), (client.Code, $"{client.Outcome}"));
                 Assert.Equal(
                     keys.Select(key => (Keyspace, key)),
                     client.Keys.Select(key => (key.Keyspace, $"{key.Key}"))
                 );
-                Assert.Equal($"{client.Detail} ({Code}, NotApplied){named}", client.Message);
+                Assert.Equal($"{client.Detail} ({Code}, {Outcome}){named}", client.Message);
                 break;
             case Way.Silo or Way.TestCluster when InSilo is not null:
                 Assert.IsType(InSilo, thrown);
-                Assert.Contains($"({Code}, NotApplied){named}", thrown.Message, StringComparison.Ordinal);
+                Assert.Contains($"({Code}, {Outcome}){named}", thrown.Message, StringComparison.Ordinal);
                 break;
             case Way.Silo or Way.TestCluster:
                 var silo = Assert.IsType<SiloError>(thrown);
-                Assert.Equal((Code, "NotApplied"), (silo.Code, $"{silo.Outcome}"));
+                Assert.Equal((Code, Outcome), (silo.Code, $"{silo.Outcome}"));
                 Assert.Equal(
                     keys.Select(key => (Keyspace, key)),
                     silo.Keys.Select(key => (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)))
                 );
-                Assert.Equal($"{silo.Detail} ({Code}, NotApplied){named}", silo.Message);
+                Assert.Equal($"{silo.Detail} ({Code}, {Outcome}){named}", silo.Message);
                 break;
             case Way.Http:
                 var problem = JsonElement.Parse(Assert.IsType<ProblemException>(thrown).Message);
