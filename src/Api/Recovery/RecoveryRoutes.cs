@@ -47,7 +47,7 @@ internal static class RecoveryRoutes
             .MapPost("/v1/ranges/{id}/give-up", api.GiveUpAsync)
             .WithName("giveUpKeys")
             .WithTags("Administration")
-            .WithSummary("Give up keys that no replica can read")
+            .WithSummary("Give up unreadable keys")
             .Needs(Permission.Admin)
             .WithDescription(
                 "A strong range loses the keys of its damaged blocks, and the older versions that these may hide. "

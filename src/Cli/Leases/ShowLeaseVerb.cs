@@ -1,5 +1,4 @@
 using System.Text.Json;
-using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
 using GrainDb.Client.Leasing;

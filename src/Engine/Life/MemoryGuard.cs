@@ -143,13 +143,13 @@ public sealed class MemoryGuard(string node, long budgetBytes)
         (int)Math.Min(cacheBytes, BudgetBytes / (Level == MemoryLevel.Ample ? 16 : 128));
 
     /// <summary>The refusal of a request because other nodes are full.</summary>
-    internal Failure RefusalForPeers(string what, IEnumerable<string> nodes) =>
+    internal static Failure RefusalForPeers(string what, IEnumerable<string> nodes) =>
         Refusal(
             $"too few replicas of {what} have room: the memory of {string.Join(" and ", nodes)} is full; "
                 + $"make room on their disks if those are full too, or {Remedies}"
         );
 
-    internal Failure Refusal(string detail) =>
+    internal static Failure Refusal(string detail) =>
         Failure.NotApplied(ErrorCode.MemoryFull, detail) with
         {
             RetryAfter = RetryAfter,

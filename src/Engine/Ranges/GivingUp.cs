@@ -1,7 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Transactions;
 

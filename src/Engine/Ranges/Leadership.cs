@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -165,7 +166,9 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
                 $"range {Range} is written faster than node {options.Node} can move it to disk"
             );
         return memory.RefusalFrom(refusedFrom)
-            ?? (Log!.QuorumMemory >= refusedFrom ? memory.RefusalForPeers($"range {Range}", Log.FullVoters) : null);
+            ?? (
+                Log!.QuorumMemory >= refusedFrom ? MemoryGuard.RefusalForPeers($"range {Range}", Log.FullVoters) : null
+            );
     }
 
     /// <summary>The same for writes. Deletes are the way out of a full node, so they pass for longer.</summary>

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -160,10 +161,10 @@ public sealed partial class RangeLeader
             return RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} has a damaged run");
         var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
         if (_leadership.Log!.FullVoters is [_, ..] full)
-            return memory.RefusalForPeers($"range {Range}", full);
+            return MemoryGuard.RefusalForPeers($"range {Range}", full);
         return _replica.NeedsRunsForCopy() || memory.AskForRoom(bytes)
             ? null
-            : memory.Refusal($"range {Range} cannot be split: {memory.DescribeNoRoom(bytes)}");
+            : MemoryGuard.Refusal($"range {Range} cannot be split: {memory.DescribeNoRoom(bytes)}");
     }
 
     /// <summary>

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Unicode;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;

@@ -6,7 +6,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using static GrainDb.Cluster.Tests.Regions.ForcedFailoverTests;

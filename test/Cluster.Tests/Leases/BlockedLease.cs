@@ -16,6 +16,6 @@ internal class BlockedLease : DispatchProxy
 
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
         Head is not null && args is [_, ScanQuery query, ..] && query.Start.Span.SequenceEqual(Head)
-            ? ValueTask.FromResult(ScanResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "undecided")))
+            ? new ValueTask<ScanResult>(ScanResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "undecided")))
             : targetMethod!.Invoke(Ranges, BindingFlags.DoNotWrapExceptions, null, args, null);
 }

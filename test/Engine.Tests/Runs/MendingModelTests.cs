@@ -3,7 +3,6 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.Tests.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
 using Xunit;
 

@@ -227,7 +227,7 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
     private ClientWrite Deletes(string kind, Func<GrainDbClient, string, Task<bool>> call) =>
         new(kind, call, WasDeletedAsync) { Prepare = PutAsync };
 
-    private Task PutAsync(string key) => _keys.PutAsync(key, "before", null, token);
+    private Task<string> PutAsync(string key) => _keys.PutAsync(key, "before", null, token);
 
     private Task DeleteAsync(string key) => _keys.DeleteAsync(key, token);
 

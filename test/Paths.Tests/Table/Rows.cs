@@ -69,7 +69,10 @@ public static class Rows
             ],
             ["one of many keys is refused"] =
             [
-                (new PutMany(("a", "1"), ("b", TooLarge), ("c", "1")), new Refused("value_too_large", "b") { Outcome = "Unknown" }),
+                (
+                    new PutMany(("a", "1"), ("b", TooLarge), ("c", "1")),
+                    new Refused("value_too_large", "b") { Outcome = "Unknown" }
+                ),
                 (new PutMany(("a", "1"), (LongKey, "1"), ("c", "1")), new Refused("key_too_large", LongKey)),
                 (new GetNumbers("a", LongKey, "c"), new Refused("key_too_large", LongKey)),
             ],

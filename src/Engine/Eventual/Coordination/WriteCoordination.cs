@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
@@ -198,10 +199,7 @@ public sealed class WriteCoordination
         full = FindFull();
         return full.Count == 0 || IsMetWithout(full)
             ? null
-            : _replica.Options.Memory.RefusalForPeers(
-                $"partition {_replica.Partition}",
-                full.Select(peer => peer.Node)
-            );
+            : MemoryGuard.RefusalForPeers($"partition {_replica.Partition}", full.Select(peer => peer.Node));
     }
 
     private List<ReplicaDescriptor> FindFull() =>
