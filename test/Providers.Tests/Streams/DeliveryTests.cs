@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Reflection;
 using GrainDb.Providers.Batches;
+using Orleans.Streams;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
