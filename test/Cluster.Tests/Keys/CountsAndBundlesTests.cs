@@ -131,6 +131,26 @@ public sealed class CountsAndBundlesTests
     }
 
     [LongFact]
+    public async Task A_bundle_at_the_slowest_clock_sees_what_a_bundle_at_the_fastest_has_written()
+    {
+        await using var cluster = await StartAsync(nodes: 4, """{"splitKeys":["m"],"replicationFactor":1}""");
+        var leader = (await MapAsync(cluster)).Find("z"u8).Nodes.First();
+        var (fast, slow) = (
+            cluster.Nodes.Single(node => node.Name == leader),
+            cluster.Nodes.First(node => node.Name != leader)
+        );
+        await cluster.ClockAsync(fast, TimeSpan.FromMilliseconds(100));
+        await cluster.ClockAsync(slow, TimeSpan.FromMilliseconds(-100));
+
+        for (var round = 0; round < 20; round++)
+        {
+            string[] keys = [$"a{round}", $"z{round}"];
+            await PutAsync(fast, keys);
+            Assert.Equal([200, 200], await BundleAsync(slow, [.. keys.Select(key => $"GET /v1/kv/bank/{key}\n")]));
+        }
+    }
+
+    [LongFact]
     public async Task When_the_only_run_of_a_range_is_damaged()
     {
         using var directory = new TestDirectory();

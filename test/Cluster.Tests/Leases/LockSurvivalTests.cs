@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Grains.Meta;
@@ -80,6 +81,29 @@ public sealed class LockSurvivalTests
         await cluster.UntilGoneAsync(drained, "default/dead");
         await drained.ExpectAsync(204, $"DELETE /v1/leases/{held.Id}");
         await drained.ExpectAsync(404, "GET /v1/kv/default/kept");
+    }
+
+    [LongFact]
+    public async Task While_clocks_differ_tokens_grow_and_a_dead_holder_keeps_its_lock_for_the_ttl()
+    {
+        await using var cluster = await LeaseHttp.StartAsync(3);
+        foreach (var (place, node) in cluster.Nodes.Index())
+            await cluster.ClockAsync(node, TimeSpan.FromMilliseconds(100 * (1 - place)));
+
+        var tokens = new List<string>();
+        foreach (var node in cluster.Nodes.Concat(cluster.Nodes))
+        {
+            var held = await LockAsync(node, "default", "passed", "1h");
+            tokens.Add((await cluster.Nodes[^1].ExpectAsync(200, "GET /v1/kv/default/passed")).Version);
+            Assert.True(await held.IsHeldAsync(cluster.Nodes[^1]));
+            await cluster.Nodes[0].ExpectAsync(204, $"DELETE /v1/leases/{held.Id}");
+        }
+        Assert.Equal(tokens.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal), tokens);
+
+        var sinceGrant = Stopwatch.StartNew();
+        await LockAsync(cluster.Nodes[^1], "default", "dead", "10s");
+        await cluster.UntilGoneAsync(cluster.Nodes[0], "default/dead");
+        Assert.True(sinceGrant.Elapsed >= TimeSpan.FromSeconds(10), $"gone after {sinceGrant.Elapsed}");
     }
 
     [LongFact]

@@ -4,6 +4,7 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Runs;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Eventual;
@@ -24,10 +25,12 @@ public sealed class EventualRegionTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [LongFact]
-    public async Task Two_regions_write_the_same_keys_during_a_cut_and_nothing_is_lost()
+    [LongTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Two_regions_write_the_same_keys_during_a_cut_and_nothing_is_lost(bool isOnRuns)
     {
-        await using var cluster = await GrainDbCluster.StartStallFreeAsync(
+        var plan = ClusterPlan.For(
             new GrainDbClusterOptions
             {
                 Regions = ["eu", "us", "ap"],
@@ -35,6 +38,8 @@ public sealed class EventualRegionTests
                 Patience = Hanging.Limit,
             }
         );
+        plan.Storage.RunUse = isOnRuns ? RunUse.Always : RunUse.WhenNeeded;
+        await using var cluster = await GrainDbCluster.StartStallFreeAsync(plan);
         var (eu, us, ap) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         foreach (var node in cluster.Nodes)
             node.Http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
