@@ -44,6 +44,12 @@ public sealed class RunModelTests
         private (byte[] Start, byte[]? End) _bounds = ([], null);
         private ulong _now = 100;
 
+        /// <summary>
+        /// Whether a version has come after a newer one of its key. Only imports do that, and a replica amends no
+        /// checkpoint whose replay has one (<c>GarbageTests</c>).
+        /// </summary>
+        private bool _hasImported;
+
         private ulong Threshold => _model.Replica.Store.GcThreshold.Value;
 
         public void Run()
@@ -111,8 +117,12 @@ public sealed class RunModelTests
         {
             _now += 10;
             var at = _random.Next(6) == 0 ? (ulong)_random.NextInt64((long)Threshold + 1, (long)_now) : _now;
-            if (writes is not [] && _used.Add(at))
-                Both(replica => replica.Write(at, writes));
+            if (writes is [] || !_used.Add(at))
+                return;
+            _hasImported |= Array.Exists(writes, write =>
+                _model.Decide(store => store.FindNewest(write.Key)?.Timestamp.Value > at)
+            );
+            Both(replica => replica.Write(at, writes));
         }
 
         private void Both(Action<DiskReplica> change)
@@ -130,6 +140,9 @@ public sealed class RunModelTests
         /// <summary>Few flushes and rewrites fit, so checkpoints get runs that are ahead of them.</summary>
         private void MaintainFullDisk()
         {
+            if (_hasImported)
+                _actual.Checkpoint();
+            _hasImported = false;
             _actual.LeaveFree(_random.Next(600));
             _actual.Merge();
             _actual.TryCheckpoint();
