@@ -22,6 +22,13 @@ internal static class MendingSteps
     public static string? Mend(this DiskReplica replica, params DiskReplica[] peers) =>
         replica.Await(() => MendingOf(replica, peers).MendAsync(CancellationToken.None), peers);
 
+    public static void CheckOtherFiles(this DiskReplica replica) =>
+        replica.Await(async () =>
+        {
+            await MendingOf(replica, []).CheckOtherFilesAsync(CancellationToken.None);
+            return true;
+        });
+
     public static List<LostGap> FindLost(this DiskReplica replica, params DiskReplica[] peers) =>
         replica.Await(MendingOf(replica, peers).FindLostAsync, peers);
 

@@ -41,6 +41,19 @@ public sealed class MendingTests
     }
 
     [Fact]
+    public void A_check_finds_damage_that_no_read_has_met()
+    {
+        var replica = WithFortyKeys();
+        replica.Storage.Cache.Clear();
+        replica.Disk.FlipBit(replica.RunPaths[0], 0, 0);
+        Assert.False(replica.Replica.HasDamagedRun);
+
+        replica.CheckOtherFiles();
+
+        Assert.True(replica.Replica.HasDamagedRun);
+    }
+
+    [Fact]
     public void A_peer_that_has_collected_a_tombstone_does_not_bring_the_older_value_back()
     {
         DiskReplica[] both = [new(new()), new(new())];

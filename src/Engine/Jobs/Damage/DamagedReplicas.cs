@@ -102,7 +102,10 @@ internal sealed class DamagedReplicas(
         string? left = null;
         try
         {
-            left = await MendingOf(replica).MendAsync(stopping);
+            var mending = MendingOf(replica);
+            if (last is null && replica.HasDamagedRun)
+                await mending.CheckOtherFilesAsync(stopping);
+            left = await mending.MendAsync(stopping);
         }
         catch (ObjectDisposedException)
         {

@@ -19,6 +19,20 @@ internal sealed class ReplicaMending(RangeReplica replica, IReadOnlyList<GapPeer
 {
     private const string Overtaken = "a merge, a GC threshold or a give-up has come first";
 
+    /// <summary>
+    /// Reads the files that count as sound, and so marks those that are not. What has damaged one file has often
+    /// damaged others, and the replica must not count as mended while they wait for the weekly scrub.
+    /// </summary>
+    public async Task CheckOtherFilesAsync(CancellationToken cancellationToken)
+    {
+        using var moment = Begin();
+        foreach (var file in FilesOf(moment).Where(file => !file.IsDamaged))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            await RunAsync(file.FindGaps);
+        }
+    }
+
     /// <summary>Does all that is possible now.</summary>
     /// <returns>Why something is left; null if nothing is.</returns>
     public async Task<string?> MendAsync(CancellationToken cancellationToken)
