@@ -27,14 +27,6 @@ public sealed class GrainDbClient : IDisposable
     private const string TransactionOperation = "transaction";
     private const string NeedsReflection = ValueJson.NeedsReflection;
 
-    /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
-    /// <summary>
-    /// After this time a connection is replaced, so that a name that leads elsewhere by now is noticed.
-    /// </summary>
-    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
-
     private static readonly BlobFormat Blobs = new();
 
     private readonly Transport _transport;
@@ -395,14 +387,7 @@ public sealed class GrainDbClient : IDisposable
 
     private static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)
     {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            PooledConnectionLifetime = ConnectionLifetime,
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            Proxy = new EnvironmentProxy(),
-        };
+        var handler = Connections.ToNodes();
         options.ConfigureHandler?.Invoke(handler);
         ServerTrust.Configure(handler, options.CaFile, $"{nameof(options.CaFile)} (CA= in a connection string)");
         return handler;

@@ -16,13 +16,7 @@ internal sealed class Connection : IDisposable
 
     public Connection(GrainDbClientOptions options)
     {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = TimeSpan.FromSeconds(2),
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            Proxy = new EnvironmentProxy(),
-        };
+        var handler = Connections.ToNodes();
         ServerTrust.Configure(handler, options.CaFile, $"--ca or {CommonOptions.CaVariable}");
         _transport = new Transport(options, handler, TimeProvider.System);
         Client = new GrainDbClient(_transport);

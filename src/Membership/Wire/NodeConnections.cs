@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Trust;
+using GrainDb.Shared;
 
 namespace GrainDb.Membership.Wire;
 
@@ -78,7 +79,7 @@ internal static class NodeConnections
             {
                 // A name can stand for several nodes, some of them down. Each attempt begins at another one.
                 Random.Shared.Shuffle(addresses);
-                attempts.Add(ConnectAsync([.. addresses], endpoint.Port, over.Token));
+                attempts.Add(AddressRace.ConnectAsync(addresses, endpoint.Port, over.Token));
                 await Task.WhenAny([.. attempts, Task.Delay(AttemptPace, over.Token)]);
                 if (attempts.Find(attempt => attempt.IsCompleted) is { } first)
                 {
@@ -95,21 +96,6 @@ internal static class NodeConnections
             await ((Task)Task.WhenAll(attempts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var late in attempts.Where(attempt => attempt.IsCompletedSuccessfully))
                 (await late).Dispose();
-        }
-    }
-
-    private static async Task<Socket> ConnectAsync(IPAddress[] addresses, int port, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(addresses, port, cancellationToken);
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
         }
     }
 

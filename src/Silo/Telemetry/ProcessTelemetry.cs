@@ -68,11 +68,10 @@ public static class ProcessTelemetry
     {
         settings.Apply(exporter, signal);
         exporter.HttpClientFactory = () =>
-            new HttpClient(
-                new SocketsHttpHandler { SslOptions = OutgoingTls.Options, Proxy = new Client.Http.EnvironmentProxy() }
-            )
-            {
-                Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds),
-            };
+        {
+            var handler = Client.Http.Connections.ToAnyServer();
+            handler.SslOptions = OutgoingTls.Options;
+            return new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds) };
+        };
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
+using GrainDb.Shared;
 
 namespace GrainDb.Grains.Sagas.Http;
 
@@ -26,6 +27,7 @@ internal sealed class HttpCaller : IDisposable
                 AllowAutoRedirect = false,
                 UseProxy = false,
                 UseCookies = false,
+                ConnectCallback = AddressRace.OpenAsync,
                 ConnectTimeout = ConnectTimeout,
                 PooledConnectionLifetime = ConnectionLifetime,
                 MaxConnectionsPerServer = MaxConnectionsPerService,

@@ -1,0 +1,28 @@
+using GrainDb.Shared;
+
+namespace GrainDb.Client.Http;
+
+/// <summary>How the client and the program <c>graindb</c> connect.</summary>
+internal static class Connections
+{
+    /// <summary>How long a node can take to accept a connection. The next endpoint then gets the request.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// After this time a connection is replaced, so that a name that leads elsewhere by now is noticed.
+    /// </summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
+
+    public static SocketsHttpHandler ToAnyServer() =>
+        new() { ConnectCallback = AddressRace.OpenAsync, Proxy = new EnvironmentProxy() };
+
+    public static SocketsHttpHandler ToNodes()
+    {
+        var handler = ToAnyServer();
+        handler.ConnectTimeout = ConnectTimeout;
+        handler.PooledConnectionLifetime = ConnectionLifetime;
+        handler.AllowAutoRedirect = false;
+        handler.UseCookies = false;
+        return handler;
+    }
+}
