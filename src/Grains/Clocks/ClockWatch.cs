@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Globalization;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
@@ -56,7 +55,6 @@ internal sealed class ClockWatch(
     );
     private readonly Lock _gate = new();
     private readonly HashSet<string> _answered = [];
-    private readonly ConcurrentDictionary<string, TimeSpan> _roundTrips = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _compared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _firstRight = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string[]? _region;
@@ -84,9 +82,6 @@ internal sealed class ClockWatch(
 
     /// <summary>Returns this node's clocks for another node.</summary>
     public ClockReading Read() => ClockAgreement.Read(Time, databaseTime);
-
-    /// <summary>The shortest time in which a node has answered so far; null if it never has.</summary>
-    public TimeSpan? LeastRoundTripTo(string other) => _roundTrips.TryGetValue(other, out var least) ? least : null;
 
     protected override async Task StartedAsync(CancellationToken cancellationToken) =>
         await _compared
@@ -146,7 +141,7 @@ internal sealed class ClockWatch(
             var asked = Time.GetTimestamp();
             var answer = await grains.GetGrain<INodeGrain>(other).GetMetaKnowledgeAsync();
             var took = Time.GetElapsedTime(asked);
-            _roundTrips.AddOrUpdate(other, took, (_, least) => took < least ? took : least);
+            live.NoteRoundTrip(other, took);
 
             // These are the only calls that reach a node which still follows the catalog from before a recovery.
             if (answer.MetaRange.Generation > storage.MetaRange.Generation)

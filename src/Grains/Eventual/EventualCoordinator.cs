@@ -40,7 +40,7 @@ internal sealed class EventualCoordinator(
                 Region = node.Region,
             };
         var coordination = NewWrite(found!);
-        var result = await coordination.RunAsync(request.Write, request.Idempotency, request.Patience);
+        var result = await coordination.RunAsync(request.Write, request.Idempotency, budget.Left);
         while (
             result.Failure is { Outcome: Outcome.Unknown }
             && coordination is { IsOutdated: true, Local: { } local }

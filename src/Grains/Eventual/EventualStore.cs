@@ -1,7 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
@@ -30,7 +29,6 @@ internal sealed class EventualStore(
     MetaCache meta,
     MetaRequests requests,
     LiveNodes live,
-    ClockWatch distances,
     HybridLogicalClock clock,
     TimeProvider time
 ) : IEventualStore
@@ -357,7 +355,7 @@ internal sealed class EventualStore(
 
     private TimeSpan? RoundTripTo(string region) =>
         meta.Current!.Members.Where(member => member.Region == region)
-            .Min(member => distances.LeastRoundTripTo(member.Name));
+            .Min(member => live.LeastRoundTripTo(member.Name));
 
     private Failure? RegionFailure(PartitionConfiguration configuration, string region, EventualLevel level) =>
         live.UnreachableRegions.Count == 0

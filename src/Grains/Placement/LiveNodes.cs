@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using GrainDb.Engine.Control;
@@ -11,6 +12,7 @@ namespace GrainDb.Grains.Placement;
 /// </summary>
 internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNodes? remote = null)
 {
+    private readonly ConcurrentDictionary<string, TimeSpan> _roundTrips = new(StringComparer.Ordinal);
     private volatile View? _view;
     private ImmutableHashSet<SiloAddress> _excluded = [];
 
@@ -20,6 +22,12 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
     public SiloAddress? Find(string node) => Current().Silos.GetValueOrDefault(node);
 
     public bool IsUp(string node) => Find(node) is not null;
+
+    /// <summary>The shortest time in which a node has answered so far; null if it never has.</summary>
+    public TimeSpan? LeastRoundTripTo(string node) => _roundTrips.TryGetValue(node, out var least) ? least : null;
+
+    public void NoteRoundTrip(string node, TimeSpan took) =>
+        _roundTrips.AddOrUpdate(node, took, (_, least) => took < least ? took : least);
 
     /// <summary>The same as an input of <see cref="NodeHealth"/>. Each change replaces the instance.</summary>
     public HealthInput.Membership Membership => Current().Membership;

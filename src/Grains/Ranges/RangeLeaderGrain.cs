@@ -108,8 +108,13 @@ internal sealed class RangeLeaderGrain(
         TRequest request,
         Func<IKeyRange, TRequest, ValueTask<TResult>> ask
     )
-        where TResult : IFailable<TResult>? =>
-        await FindLeaderAsync() is { } leader ? await ask(leader, request) : TResult.Failed(NoLeaderFailure());
+        where TResult : IFailable<TResult>?
+    {
+        var began = time.GetTimestamp();
+        return await FindLeaderAsync() is { } leader
+            ? await ask(leader, Deduct(request, time.GetElapsedTime(began)))
+            : TResult.Failed(NoLeaderFailure());
+    }
 
     private async Task<bool> CampaignAsync(ElectionReason reason)
     {

@@ -50,6 +50,12 @@ internal abstract class LeaderOperations : IKeyRange
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) =>
         AskAsync(request, static (leader, asked) => leader.RefreshAsync(asked));
 
+    /// <summary>A write that waits for more than a quorum must not count on time that its way there takes.</summary>
+    protected static TRequest Deduct<TRequest>(TRequest request, TimeSpan spent) =>
+        request is RangeWrite { Patience.Ticks: > 0 } write
+            ? (TRequest)(object)(write with { Patience = spent < write.Patience ? write.Patience - spent : default })
+            : request;
+
     protected abstract ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
         Func<IKeyRange, TRequest, ValueTask<TResult>> ask

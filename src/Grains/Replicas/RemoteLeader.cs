@@ -57,7 +57,8 @@ internal sealed class RemoteLeader(
         var route = To(guess ?? await SearchAsync(LeaderNeed.OfRequest).ConfigureAwait(false));
         for (var hasSearched = guess is null; ; hasSearched = true)
         {
-            var call = ask(route.Grain, request).AsTask();
+            var spent = time.GetElapsedTime(began) + live.LeastRoundTripTo(route.Node).GetValueOrDefault();
+            var call = ask(route.Grain, Deduct(request, spent)).AsTask();
             var isWatched = !call.IsCompleted && MayBeAbandoned(request);
             var replaced = isWatched ? route.Enter() : CancellationToken.None;
             try

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
@@ -21,6 +22,7 @@ internal sealed class SagaDefinitions(
     IKeyValueStore keys,
     SagaServiceRegistry services,
     IEnumerable<SagaDefinition> builtIn,
+    TimeProvider time,
     ILogger<SagaDefinitions> logger
 )
 {
@@ -46,6 +48,7 @@ internal sealed class SagaDefinitions(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         if (json.Length > SagaLimits.MaxDocumentBytes)
             return SagaDefinitionAnswer.Failed(
                 Failure.NotApplied(
@@ -61,9 +64,10 @@ internal sealed class SagaDefinitions(
 
         // What an earlier version has stored can be stored again.
         problems = [.. definition.FindUnreachable(), .. definition.FindUnsupportedPaths()];
-        return problems.Count > 0 && (await ReadAsync(name, version, timeout, cancellationToken)).Failure is { } absent
+        return
+            problems.Count > 0 && (await ReadAsync(name, version, budget.Left, cancellationToken)).Failure is { } absent
             ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(problems) : absent)
-            : await PutAsync(definition, stamp, timeout, cancellationToken);
+            : await PutAsync(definition, stamp, budget.Left, cancellationToken);
     }
 
     /// <summary>Stores a valid definition. Storing the same definition again succeeds.</summary>
@@ -74,6 +78,7 @@ internal sealed class SagaDefinitions(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         var canonical = SagaDefinitionJson.Encode(definition);
         var stored = new StoredSagaDefinition(
             definition.Name,
@@ -86,7 +91,7 @@ internal sealed class SagaDefinitions(
             canonical,
             ConditionKind.NotExists
         );
-        var result = await rows.WriteAsync(SystemKeyspaces.Sagas, [write], stamp, mayRepeatStamp: true, timeout);
+        var result = await rows.WriteAsync(SystemKeyspaces.Sagas, [write], stamp, mayRepeatStamp: true, budget.Left);
         if (result.Failure is null)
             return new SagaDefinitionAnswer
             {
@@ -96,7 +101,7 @@ internal sealed class SagaDefinitions(
             };
         if (result.Failure.Code != ErrorCode.VersionMismatch)
             return SagaDefinitionAnswer.Failed(result.Failure);
-        var there = await ReadAsync(definition.Name, definition.Version, timeout, cancellationToken);
+        var there = await ReadAsync(definition.Name, definition.Version, budget.Left, cancellationToken);
         return there.Definition is { } found && found.Hash != stored.Hash
             ? SagaDefinitionAnswer.Failed(
                 Failure.NotApplied(
@@ -116,9 +121,10 @@ internal sealed class SagaDefinitions(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         if (_known.TryGetValue((name, version), out var known))
             return (null, known);
-        var stored = await ReadAsync(name, version, timeout, cancellationToken);
+        var stored = await ReadAsync(name, version, budget.Left, cancellationToken);
 
         // A node is ready before BuiltInSagas has stored them.
         if (
@@ -126,7 +132,7 @@ internal sealed class SagaDefinitions(
             && builtIn.FirstOrDefault(own => own.Name == name && own.Version == version) is { } missing
         )
         {
-            stored = await PutAsync(missing, stamp: null, timeout, cancellationToken);
+            stored = await PutAsync(missing, stamp: null, budget.Left, cancellationToken);
             if (stored.Failure is { } failure)
                 return (
                     Failure.NotApplied(
@@ -157,6 +163,7 @@ internal sealed class SagaDefinitions(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         var prefix = SagaKeys.Definitions(name);
         var query = new ScanQuery(
             prefix,
@@ -167,17 +174,23 @@ internal sealed class SagaDefinitions(
             KeysOnly: true,
             ResumeKey: null
         );
-        var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, timeout, cancellationToken);
+        var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, budget.Left, cancellationToken);
         if (page.Failure is { Code: ErrorCode.RegionUnreachable })
         {
-            var fromReader = await keys.ScanAsync(SystemKeyspaces.Sagas, query, FromReader, timeout, cancellationToken);
+            var fromReader = await keys.ScanAsync(
+                SystemKeyspaces.Sagas,
+                query,
+                FromReader,
+                budget.Left,
+                cancellationToken
+            );
             var versions = _known
                 .Keys.Where(known => known.Name == name)
                 .Select(known => known.Version)
                 .Concat(fromReader.Items.Select(item => VersionOf(item.Key)))
                 .ToList();
             if (versions.Count > 0)
-                return await FindAsync(name, versions.Max(), timeout, cancellationToken);
+                return await FindAsync(name, versions.Max(), budget.Left, cancellationToken);
         }
 
         if (page.Failure is { } failure)
@@ -188,7 +201,7 @@ internal sealed class SagaDefinitions(
                 : builtIn.Where(own => own.Name == name).Max(own => (int?)own.Version);
         return newest is null
             ? (Failure.NotApplied(ErrorCode.SagaDefinitionNotFound, $"there is no definition '{name}'"), null)
-            : await FindAsync(name, newest.Value, timeout, cancellationToken);
+            : await FindAsync(name, newest.Value, budget.Left, cancellationToken);
     }
 
     /// <summary>Returns a definition as it is stored.</summary>
@@ -199,18 +212,26 @@ internal sealed class SagaDefinitions(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         var key = SagaKeys.Definition(name, version);
         var read = await keys.ReadAsync(
             SystemKeyspaces.Sagas,
             key,
             Timestamp.Zero,
             default,
-            timeout,
+            budget.Left,
             cancellationToken
         );
         if (
             read.Failure is { Code: ErrorCode.RegionUnreachable }
-            && await keys.ReadAsync(SystemKeyspaces.Sagas, key, Timestamp.Zero, FromReader, timeout, cancellationToken)
+            && await keys.ReadAsync(
+                SystemKeyspaces.Sagas,
+                key,
+                Timestamp.Zero,
+                FromReader,
+                budget.Left,
+                cancellationToken
+            )
                 is { Failure: null, Found: true } fromReader
         )
         {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
@@ -11,7 +12,7 @@ namespace GrainDb.Grains.Sagas;
 /// Lists sagas from the index, keyspace by keyspace and bucket by bucket, first the live ones and then the ended ones.
 /// So a saga that ends during the listing is found at least once. A page that needs an unreachable region is refused.
 /// </summary>
-internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
+internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes, TimeProvider time)
 {
     /// <summary>The number of index rows that one page examines, even if its filter matches few of them.</summary>
     private const int MaxExamined = 5_000;
@@ -24,6 +25,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
 
     public async Task<SagaPage> ListAsync(SagaQuery query, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        var budget = new TimeBudget(time, timeout);
         var maps = homes.Keyspaces;
         string[] keyspaces = query.Region is null
             ? [.. maps.Select(map => map.Keyspace.Name).Prepend(SystemKeyspaces.Sagas).Distinct(StringComparer.Ordinal)]
@@ -52,7 +54,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
                 ahead = (
                     keyspace,
                     maps.Any(map => map.Keyspace.Name == keyspace && homes.IsRemote(map))
-                        ? await ReadAheadAsync(keyspace, query, place, timeout, cancellationToken)
+                        ? await ReadAheadAsync(keyspace, query, place, budget.Left, cancellationToken)
                         : []
                 );
             if (
@@ -62,7 +64,7 @@ internal sealed class SagaList(IKeyValueStore keys, SagaHomes homes)
             {
                 if (!HasEnded(place.Part))
                     ahead.Parts.Remove(place.Part + 1); // the ended sagas of a bucket must be read after its live ones
-                page = await ScanAsync(keyspace, place, room, timeout, cancellationToken);
+                page = await ScanAsync(keyspace, place, room, budget.Left, cancellationToken);
             }
 
             if ((CheckPage(page, keyspace) ?? Collect(query, page, found)) is { } failure)

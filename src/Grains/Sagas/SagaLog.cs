@@ -1,4 +1,5 @@
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Sagas.Http;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -26,17 +27,19 @@ internal sealed class SagaLog(
     IKeyValueStore keys,
     SagaDefinitions definitions,
     SagaServiceRegistry services,
-    SagaHomes homes
+    SagaHomes homes,
+    TimeProvider time
 )
 {
     public async Task<SagaLogRead> ReadAsync(string id, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var (failure, log, _) = await ReadRowsAsync(id, 0, int.MaxValue, timeout, cancellationToken);
+        var budget = new TimeBudget(time, timeout);
+        var (failure, log, _) = await ReadRowsAsync(id, 0, int.MaxValue, budget.Left, cancellationToken);
         if (failure is not null || log.Count == 0)
             return new SagaLogRead(failure, null, []);
         if (SagaJson.Decode(log[0].Span) is not SagaEvent.Started started)
             throw new InvalidDataException($"the log of saga {id} does not begin with its start");
-        var found = await definitions.FindAsync(started.Definition, started.Version, timeout, cancellationToken);
+        var found = await definitions.FindAsync(started.Definition, started.Version, budget.Left, cancellationToken);
         return found.Failure is { } missing
             ? new SagaLogRead(
                 missing.Code == ErrorCode.SagaDefinitionNotFound
@@ -58,6 +61,7 @@ internal sealed class SagaLog(
         CancellationToken cancellationToken
     )
     {
+        var budget = new TimeBudget(time, timeout);
         var (keyspace, found) = (homes.KeyspaceOf(id), new List<ReadOnlyMemory<byte>>());
         var query = new ScanQuery(
             SagaKeys.Row(id, from),
@@ -77,7 +81,7 @@ internal sealed class SagaLog(
                     Limit = Math.Min(limit - found.Count, KeyLimits.MaxScanLimit),
                 },
                 default,
-                timeout,
+                budget.Left,
                 cancellationToken
             );
             if (page.Failure is { } failure)

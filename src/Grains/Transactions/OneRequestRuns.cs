@@ -37,7 +37,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
         // A view that is older than a keyspace would not see in how many ranges the transaction lies.
         foreach (var keyspace in TransactRoute.Keyspaces(request))
         {
-            if ((await context.FindKeyspaceAsync(keyspace, timeout, cancellationToken)).Failure is { } missing)
+            if ((await context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken)).Failure is { } missing)
                 return TransactResult.Failed(missing);
         }
 
@@ -45,7 +45,7 @@ internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta,
             request = request with { StoresDetails = true };
         var result =
             meta.Current is { } snapshot && TransactRoute.Find(snapshot, request) is not null
-                ? await RunInOneRangeAsync(request, timeout, cancellationToken)
+                ? await RunInOneRangeAsync(request, budget.Left, cancellationToken)
                 : null;
         result ??= await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
         if (writes && result.Committed)

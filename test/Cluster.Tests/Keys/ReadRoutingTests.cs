@@ -234,16 +234,21 @@ public sealed class ReadRoutingTests
     }
 
     [Theory]
-    [InlineData(WriteLevel.Quorum, 10_000, 0)]
-    [InlineData(WriteLevel.All, 10_000, 9_900)]
-    [InlineData(WriteLevel.All, 100, 75)]
+    [InlineData(WriteLevel.Quorum, 10_000, 0, 0)]
+    [InlineData(WriteLevel.All, 10_000, 0, 9_900)]
+    [InlineData(WriteLevel.All, 100, 0, 75)]
+    [InlineData(WriteLevel.All, 10_000, 150, 9_750)]
+    [InlineData(WriteLevel.All, 100, 90, 0)]
     public async Task A_write_at_all_waits_for_the_others_no_longer_than_its_caller(
         WriteLevel level,
         int timeoutMs,
+        int roundTripMs,
         int patienceMs
     )
     {
         var ranges = new FakeRanges("n2");
+        foreach (var node in ranges.Live.Names())
+            ranges.Live.NoteRoundTrip(node, TimeSpan.FromMilliseconds(roundTripMs));
         var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "x"u8.ToArray(), "", WriteCondition.None, null);
 
         var written = await ranges.Keys.WriteAsync(

@@ -138,7 +138,8 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
             cluster.Nodes.Service<IKeyValueStore>(0),
             cluster.Nodes.Service<SagaDefinitions>(0),
             services,
-            cluster.Nodes.Service<SagaHomes>(0)
+            cluster.Nodes.Service<SagaHomes>(0),
+            TimeProvider.System
         );
         var append = new SagaEffect.Append(
             0,

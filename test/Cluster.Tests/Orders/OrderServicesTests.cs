@@ -236,6 +236,7 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
             cluster.Nodes.Keys(0),
             cluster.Nodes.Service<SagaServiceRegistry>(0),
             builtIn,
+            TimeProvider.System,
             NullLogger<SagaDefinitions>.Instance
         );
 

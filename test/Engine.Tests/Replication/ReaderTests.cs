@@ -93,6 +93,24 @@ public sealed class ReaderTests
         );
     }
 
+    [Theory, InlineData(WriteLevel.All), InlineData(WriteLevel.Regions)]
+    public void A_write_succeeds_at_its_time_limit_after_a_slow_commit_and_without_a_tick(WriteLevel level)
+    {
+        _trio.Isolate(Far);
+        _trio.Isolate("node3");
+        _trio.SlowAppends["node2"] = TimeSpan.FromMilliseconds(300);
+
+        var writing = Begin(level);
+        _trio.Pass(1900);
+        Assert.False(writing.IsCompleted);
+        _trio.Time.Advance(TimeSpan.FromMilliseconds(100));
+        _trio.Work();
+
+        Assert.True(writing.IsCompleted);
+        Assert.Null(_trio.Run(writing).Failure);
+        Assert.Equal(2, _trio.Run(writing).Replicas.Count(vote => vote.Reply == ReplicaReply.Ok));
+    }
+
     [Fact]
     public void A_reader_becomes_a_voter_without_another_copy()
     {
