@@ -20,6 +20,7 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
         IQueueAdapterCache
 {
     private readonly HashRingBasedStreamQueueMapper _mapper = StreamKeys.MapperOf(name);
+    private readonly AgentRestart _restart = new(name, host);
 
     /// <summary>An agent asks for a queue's cache and for its receiver, in two calls.</summary>
     private readonly ConcurrentDictionary<QueueId, QueueReceiver> _halfTaken = [];
@@ -90,15 +91,17 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
         if (_halfTaken.TryRemove(queue, out var known))
             return known;
 
+        var log = new QueueLog(Rows.Keys.RowsOf(queue), host.GetRequiredService<ILogger<QueueReceiver>>());
         var receiver = _halfTaken[queue] = new(
             Rows,
             queue,
             host.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
             Math.Max(1, host.GetOptionsByName<SimpleQueueCacheOptions>(name).CacheSize),
             host.GetOptionsByName<GrainDbStreamOptions>(name).Times,
-            new(Rows.Keys.RowsOf(queue), host.GetRequiredService<ILogger<QueueReceiver>>())
+            log
         );
         host.GetRequiredService<QueueMetrics>().Add(name, queue, receiver);
+        _restart.WatchAsync(receiver, log).Ignore();
         return receiver;
     }
 }

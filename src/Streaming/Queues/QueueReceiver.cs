@@ -39,6 +39,9 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver, IDisposable
 
     public CancellationToken Stopping { get; }
 
+    /// <inheritdoc cref="QueueClaim.LostToAnotherCluster"/>
+    public Task LostToAnotherCluster => _claim.LostToAnotherCluster;
+
     /// <summary>Null unless this receiver holds the queue.</summary>
     public (int Rows, DateTimeOffset? Oldest)? Measure() => _claim.IsHeld ? _reader.Measure() : null;
 

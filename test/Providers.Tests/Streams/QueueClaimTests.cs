@@ -49,18 +49,22 @@ public sealed class QueueClaimTests(Hosts hosts)
         using var impatient = NewClaim(rows, "red", times: new() { ClaimLapse = TimeSpan.Zero });
         Assert.True(await HoldsAsync(impatient));
         Assert.False(await green.CommitAsync([rows.Table.Delete("any")], Token));
+
+        await impatient.ReleaseAsync(Token);
+        Assert.False(await HoldsAsync(green));
+        Assert.True(green.LostToAnotherCluster.IsCompleted);
     }
 
     [LongFact]
     public async Task Of_two_clusters_one_handles_the_events_and_the_other_goes_on_after_it()
     {
         var (service, key, name) = (NewName(), NewName(), NewName());
-        var blue = await StartAsync("blue");
+        var blue = await StartAsync(service, "blue");
         var stream = new TestStream(blue.Services, key: key);
         await stream.SubscribeAsync(name: name);
         await stream.PublishAsync("first");
         await stream.AssertHeardAsync(name, "first");
-        await using var green = await StartAsync("green");
+        await using var green = await StartAsync(service, "green");
         await green.Services.GetRequiredService<Logged>().AwaitAsync(9714, "blue");
 
         await stream.PublishAsync(TestStream.Numbers(10));
@@ -71,16 +75,45 @@ public sealed class QueueClaimTests(Hosts hosts)
         stream = new(green.Services, key: key);
         await stream.PublishAsync("last");
         await stream.AssertHeardAsync(name, "last");
-
-        Task<RunningHost> StartAsync(string cluster) =>
-            RunningHost.StartAsync(
-                Build(
-                    silo => silo.UseGrainDbProviders(hosts.Connection).AddTestStreams("events", hosts.Connection),
-                    $"Orleans:ServiceId={service}",
-                    $"Orleans:ClusterId={cluster}"
-                )
-            );
     }
+
+    [LongFact]
+    public async Task A_cluster_that_gets_its_queues_back_serves_those_who_subscribed_in_the_other()
+    {
+        var (service, pause) = (NewName(), TimeSpan.FromMilliseconds(250));
+        await using var blue = await StartAsync(service, "blue", new() { ClaimRenewal = pause, Retry = pause });
+        var stream = new TestStream(blue.Services);
+        var early = await stream.SubscribeAsync();
+        await stream.PublishAsync("first");
+        await stream.AssertHeardAsync(early, "first");
+        await stream.DrainedAsync();
+
+        string late;
+        await using (var green = await StartAsync(service, "green", new() { ClaimLapse = TimeSpan.Zero }))
+        {
+            var queue = TestStreams
+                .RowsOf(blue.Services, "events")
+                .Keys.RowsOf(TestStreams.QueueOf("events", stream.Key));
+            await blue.Services.GetRequiredService<Logged>().AwaitAsync(9714, "green", queue);
+            late = await new TestStream(green.Services, key: stream.Key).SubscribeAsync();
+        }
+
+        await stream.PublishAsync("last");
+        await stream.AssertHeardAsync(early, "last");
+        await stream.AssertHeardAsync(late, "last");
+    }
+
+    private Task<RunningHost> StartAsync(string service, string cluster, QueueTimes? times = null) =>
+        RunningHost.StartAsync(
+            Build(
+                silo =>
+                    silo.UseGrainDbProviders(hosts.Connection)
+                        .AddTestStreams("events", hosts.Connection)
+                        .AddGrainDbStreams("events", options => options.Times = times ?? options.Times),
+                $"Orleans:ServiceId={service}",
+                $"Orleans:ClusterId={cluster}"
+            )
+        );
 
     private static QueueClaim NewClaim(StreamRows rows, string cluster, int queue = 0, QueueTimes? times = null) =>
         new(
