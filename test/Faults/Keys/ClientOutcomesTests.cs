@@ -74,6 +74,8 @@ public sealed class ClientOutcomesTests : IDisposable
             Assert.NotEmpty(doubted); // else no kill came between an effect and its answer
             Assert.Contains(_calls, call => call.Said == Said.NotApplied);
             Assert.Empty(writes.Except(_calls.Where(call => call.Said <= Said.No).Select(call => call.Write)));
+            foreach (var (write, name, _) in _calls.Where(call => call.Said == Said.Yes).DistinctBy(call => call.Write))
+                Assert.True(write.UndoesItself || await write.HasEffect(name), $"{write.Kind} shows no effect");
         }
         finally
         {

@@ -12,6 +12,9 @@ internal sealed record ClientWrite(
     Func<string, Task<bool>> HasEffect
 )
 {
+    /// <summary>Whether a call that succeeds takes its effect back.</summary>
+    public bool UndoesItself { get; init; }
+
     /// <summary>Makes what the call needs.</summary>
     public Func<string, Task> Prepare { get; init; } = _ => Task.CompletedTask;
 

@@ -1,14 +1,18 @@
+using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Http.Json;
+using System.Text.Json;
 using GrainDb.Client;
 using GrainDb.Faults.Recording;
 
 namespace GrainDb.Faults.Keys;
 
 /// <summary>The writes of the client whose effects can be read.</summary>
+/// <param name="url">A node that is up when effects are checked.</param>
 /// <param name="steady">Prepares and checks. It must outwait every outage.</param>
 /// <param name="lease">Lives as long as the test.</param>
 /// <param name="token">Ends the test.</param>
-internal sealed class ClientWrites(GrainDbClient steady, Lease lease, CancellationToken token)
+internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease, CancellationToken token)
 {
     private const string Strong = "default";
     private const string Second = "second";
@@ -28,6 +32,9 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
 
     private readonly Keyspace<Blob> _keys = steady.Keyspace(Strong);
 
+    /// <summary>A grant that failed gives no id, so each call has its own ttl, in milliseconds.</summary>
+    private readonly ConcurrentDictionary<string, int> _ttls = new(StringComparer.Ordinal);
+
     public static async Task<ClientWrites> CreateAsync(string url, GrainDbClient steady, CancellationToken token)
     {
         // One partition each, because every start opens them anew.
@@ -46,7 +53,7 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
 
         await steady.CreateKeyspaceAsync(Second, cancellationToken: token);
         await steady.Sagas.DefineAsync("waits", 1, Definition, token);
-        return new(steady, await steady.GrantLeaseAsync(TimeSpan.FromHours(1), token), token);
+        return new(url, steady, await steady.GrantLeaseAsync(TimeSpan.FromHours(1), token), token);
     }
 
     /// <summary>Those whose condition is false when they are called.</summary>
@@ -80,7 +87,8 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
             },
         ];
 
-    public IEnumerable<ClientWrite> All() => [.. Refused(), .. OfStrongKeys(), .. OfEventualKeys(), .. OfOthers()];
+    public IEnumerable<ClientWrite> All() =>
+        [.. Refused(), .. OfStrongKeys(), .. OfEventualKeys(), .. OfDataTypes(), .. OfSagas(), .. OfOthers()];
 
     private static Func<GrainDbClient, string, Task<bool>> Does(Func<GrainDbClient, string, Task> call) =>
         async (db, name) =>
@@ -169,42 +177,76 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
             {
                 Prepare = key => siblings.PutAsync(key, "before", context: null, null, token),
             },
-            new(
-                "counter",
-                Does((db, key) => db.Counters("counters").IncrementAsync(key, cancellationToken: token)),
-                async key => await steady.Counters("counters").GetAsync(key, token) != 0
+        ];
+    }
+
+    private IEnumerable<ClientWrite> OfDataTypes()
+    {
+        ClientWrite counter = new(
+            "counter",
+            Does((db, key) => db.Counters("counters").IncrementAsync(key, cancellationToken: token)),
+            async key => await steady.Counters("counters").GetAsync(key, token) != 0
+        );
+        ClientWrite set = new(
+            "add to a set",
+            Does((db, key) => db.Sets("sets").AddAsync(key, [Written], token)),
+            async key => (await steady.Sets("sets").GetAsync(key, token)).Count > 0
+        );
+        ClientWrite map = new(
+            "field of a map",
+            Does((db, key) => db.Maps<string>("maps").SetAsync(key, "field", Written, token)),
+            async key => (await steady.Maps<string>("maps").GetAsync(key, token)).Count > 0
+        );
+        ClientWrite register = new(
+            "register",
+            Does((db, key) => db.Registers<string>("registers").SetAsync(key, Written, token)),
+            async key => await steady.Registers<string>("registers").GetAsync(key, token) is not null
+        );
+        return
+        [
+            counter,
+            set,
+            map,
+            register,
+            Undoes(counter, "delete a counter", (db, key) => db.Counters("counters").DeleteAsync(key, token)),
+            Undoes(set, "remove from a set", (db, key) => db.Sets("sets").RemoveAsync(key, [Written], token)),
+            Undoes(set, "delete a set", (db, key) => db.Sets("sets").DeleteAsync(key, token)),
+            Undoes(map, "remove a field", (db, key) => db.Maps<string>("maps").RemoveAsync(key, ["field"], token)),
+            Undoes(map, "delete a map", (db, key) => db.Maps<string>("maps").DeleteAsync(key, token)),
+            Undoes(register, "delete a register", (db, key) =>
+                db.Registers<string>("registers").DeleteAsync(key, token)
             ),
-            new("add to a set", Does((db, key) => db.Sets("sets").AddAsync(key, [Written], token)), async key =>
-                (await steady.Sets("sets").GetAsync(key, token)).Count > 0
+        ];
+    }
+
+    private IEnumerable<ClientWrite> OfSagas()
+    {
+        var pause = Steers("pause a saga", (db, id) => db.Sagas.PauseAsync(id, token), "operator") with
+        {
+            HasEffect = async id => (await steady.Sagas.GetAsync(id, token)).IsPaused,
+        };
+        return
+        [
+            new("define a saga", Does((db, name) => db.Sagas.DefineAsync(name, 1, Definition, token)), async name =>
+                (await GetAsync($"/v1/saga-definitions/{name}/1")).HasValue
             ),
-            new("remove from a set", Does((db, key) => db.Sets("sets").RemoveAsync(key, [Written], token)), async key =>
-                (await steady.Sets("sets").GetAsync(key, token)).Count == 0
-            )
-            {
-                Prepare = key => steady.Sets("sets").AddAsync(key, [Written], token),
-            },
-            new(
-                "field of a map",
-                Does((db, key) => db.Maps<string>("maps").SetAsync(key, "field", Written, token)),
-                async key => (await steady.Maps<string>("maps").GetAsync(key, token)).Count > 0
-            ),
-            new(
-                "register",
-                Does((db, key) => db.Registers<string>("registers").SetAsync(key, Written, token)),
-                async key => await steady.Registers<string>("registers").GetAsync(key, token) is not null
-            ),
+            new("start a saga", Does((db, id) => db.Sagas.StartAsync("waits", id, token)), HasSagaAsync),
+            pause,
+            Undoes(pause, "resume a saga", (db, id) => db.Sagas.ResumeAsync(id, token)),
+            Steers("signal a saga", (db, id) => db.Sagas.SignalAsync(id, "go", token), "signalReceived"),
+            Steers("cancel a saga", (db, id) => db.Sagas.CancelAsync(id, token), "cancelRequested"),
+            Steers("close a saga", (db, id) => db.Sagas.CloseAsync(id, "by hand", token), "operator"),
+            Steers("skip a step", (db, id) => db.Sagas.SkipStepAsync(id, "wait", "by hand", token), "operator"),
         ];
     }
 
     private IEnumerable<ClientWrite> OfOthers() =>
         [
-            new("start a saga", Does((db, id) => db.Sagas.StartAsync("waits", id, token)), HasSagaAsync),
-            new("pause a saga", Does((db, id) => db.Sagas.PauseAsync(id, token)), async id =>
-                (await steady.Sagas.GetAsync(id, token)).IsPaused
-            )
-            {
-                Prepare = id => steady.Sagas.StartAsync("waits", id, token),
-            },
+            new(
+                "grant a lease",
+                Does((db, name) => db.GrantLeaseAsync(TimeSpan.FromMilliseconds(TtlOf(name)), token)),
+                HasLeaseAsync
+            ),
             new(
                 "create a keyspace",
                 Does(
@@ -215,7 +257,10 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
                     }
                 ),
                 HasKeyspaceAsync
-            ),
+            )
+            {
+                UndoesItself = true,
+            },
             new("delete a keyspace", Does((db, name) => db.DeleteKeyspaceAsync(name, token)), async name =>
                 !await HasKeyspaceAsync(name)
             )
@@ -226,6 +271,46 @@ internal sealed class ClientWrites(GrainDbClient steady, Lease lease, Cancellati
 
     private ClientWrite Deletes(string kind, Func<GrainDbClient, string, Task<bool>> call) =>
         new(kind, call, WasDeletedAsync) { Prepare = PutAsync };
+
+    private ClientWrite Undoes(ClientWrite write, string kind, Func<GrainDbClient, string, Task> call) =>
+        new(kind, Does(call), async name => !await write.HasEffect(name))
+        {
+            Prepare = async name =>
+            {
+                await write.Prepare(name);
+                await write.Call(steady, name);
+            },
+        };
+
+    private ClientWrite Steers(string kind, Func<GrainDbClient, string, Task> call, string logged) =>
+        new(kind, Does(call), async id =>
+            await steady.Sagas.HistoryAsync(id, token).AnyAsync(row => row.Event == logged, token)
+        )
+        {
+            Prepare = id => steady.Sagas.StartAsync("waits", id, token),
+        };
+
+    /// <summary>The number is odd, so the server shows it in milliseconds.</summary>
+    private int TtlOf(string name) => _ttls.GetOrAdd(name, 3_000_001 + (2 * _ttls.Count));
+
+    private async Task<bool> HasLeaseAsync(string name)
+    {
+        var page = (await GetAsync("/v1/admin/leases?limit=1000"))!.Value;
+        if (page.TryGetProperty("cursor", out _) || page.GetProperty("unavailable").GetArrayLength() > 0)
+            throw new InvalidOperationException("the page lacks some leases");
+        return page.GetProperty("leases")
+            .EnumerateArray()
+            .Any(each => each.GetProperty("ttl").ValueEquals($"{TtlOf(name)}ms"));
+    }
+
+    private async Task<JsonElement?> GetAsync(string path)
+    {
+        using var http = ClientPatience.Unhurried.NewHttpClient();
+        using var answer = await http.GetAsync(new Uri(url + path), token);
+        return answer.StatusCode == HttpStatusCode.NotFound
+            ? null
+            : await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<JsonElement>(token);
+    }
 
     private Task<string> PutAsync(string key) => _keys.PutAsync(key, "before", null, token);
 
