@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Api.Keyspaces;
 using GrainDb.Interfaces.Errors;
@@ -44,11 +43,7 @@ public sealed class LocalDatabase
         return new(
             _node,
             name,
-            new(
-                "application/json",
-                value => ValueJson.Write(value, type),
-                stored => JsonSerializer.Deserialize(stored.Span, type)!
-            )
+            new("application/json", value => ValueJson.Write(value, type), stored => ValueJson.Read(stored.Span, type))
         );
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Shared;
 using Microsoft.AspNetCore.Http;
 
 namespace GrainDb.Api.Requests;
@@ -21,7 +22,7 @@ internal static class JsonBody
     public static async ValueTask<byte[]> ReadBytesAsync(HttpContext context, int limit)
     {
         RequireJson(context.Request.ContentType);
-        return await BodyReader.ReadAsync(context, limit, ErrorCode.RequestTooLarge);
+        return ToUtf8(await BodyReader.ReadAsync(context, limit, ErrorCode.RequestTooLarge), limit);
     }
 
     /// <summary>Reads the bytes of an optional body; empty without one.</summary>
@@ -30,7 +31,7 @@ internal static class JsonBody
         var bytes = await BodyReader.ReadAsync(context, limit, ErrorCode.RequestTooLarge);
         if (bytes.Length > 0)
             RequireJson(context.Request.ContentType);
-        return bytes;
+        return ToUtf8(bytes, limit);
     }
 
     /// <summary>Reads an optional body; null without one.</summary>
@@ -66,6 +67,18 @@ internal static class JsonBody
         var essence = (semicolon < 0 ? mediaType : mediaType[..semicolon]).Trim();
         return essence.Equals("application/json", StringComparison.OrdinalIgnoreCase)
             || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary><c>curl</c> sends a file as it was saved. Text can be longer in UTF-8 than it was in UTF-16.</summary>
+    private static byte[] ToUtf8(byte[] body, int limit)
+    {
+        var json = JsonEncoding.ToUtf8(body);
+        return json.Length <= limit
+            ? json
+            : throw BadInput.Of(
+                ErrorCode.RequestTooLarge,
+                $"The body has {json.Length} bytes as UTF-8; the limit is {limit}."
+            );
     }
 
     // Refuse other types, even if the body is JSON. A foreign web page can post forms and text/plain without a

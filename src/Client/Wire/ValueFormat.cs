@@ -76,5 +76,5 @@ internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
 {
     public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");
 
-    public override T Read(Blob stored) => JsonSerializer.Deserialize(stored.Bytes.Span, type)!;
+    public override T Read(Blob stored) => ValueJson.Read(stored.Bytes.Span, type);
 }

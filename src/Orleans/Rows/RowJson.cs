@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Client;
+using GrainDb.Shared;
 
 namespace GrainDb.Providers.Rows;
 
@@ -15,7 +16,7 @@ internal static class RowJson
     {
         try
         {
-            return JsonSerializer.Deserialize<T>(row.Value.Bytes.Span, JsonSerializerOptions.Web)
+            return JsonSerializer.Deserialize<T>(JsonEncoding.ToUtf8(row.Value.Bytes.Span), JsonSerializerOptions.Web)
                 ?? throw new JsonException("It is null.");
         }
         catch (JsonException exception)

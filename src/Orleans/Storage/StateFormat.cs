@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.IO.Compression;
 using GrainDb.Client;
 using GrainDb.Providers.Rows;
+using GrainDb.Shared;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Storage;
@@ -44,6 +45,9 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public T? Decode<T>(Blob value)
     {
+        // A person has repaired the state in an editor. The bytes of another serializer can look like a mark.
+        if (_mediaType == RowJson.MediaType && JsonEncoding.FindMark(value.Bytes.Span) is not null)
+            return serializer.Deserialize<T>(new BinaryData(JsonEncoding.ToUtf8(value.Bytes.ToArray())));
         if (value.MediaType != Compressed)
             return serializer.Deserialize<T>(value.Bytes);
         using var packed = new GZipStream(new MemoryStream(value.Bytes.ToArray()), CompressionMode.Decompress);

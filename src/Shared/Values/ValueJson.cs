@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace GrainDb.Shared.Values;
 
-/// <summary>Writes typed values as JSON, and refuses those that would not come back.</summary>
+/// <summary>Reads and writes typed values as JSON, and refuses those that would not come back.</summary>
 internal static class ValueJson
 {
     public const string NeedsReflection =
@@ -14,6 +14,10 @@ internal static class ValueJson
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)ReflectedTypes.Options.GetTypeInfo(typeof(T));
+
+    /// <summary>Reads a stored value. One that came from a file can have a byte-order mark.</summary>
+    public static T Read<T>(ReadOnlySpan<byte> stored, JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(JsonEncoding.ToUtf8(stored), type)!;
 
     /// <exception cref="NotSupportedException">The value would lose members, or could not be read.</exception>
     public static byte[] Write<T>(T value, JsonTypeInfo<T> type)

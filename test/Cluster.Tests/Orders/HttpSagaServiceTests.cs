@@ -24,6 +24,8 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
 
     [Theory]
     [InlineData(200, """{"parcel":7}""", SagaCallStatus.Completed, "")]
+    [InlineData(200, "\uFEFF{}", SagaCallStatus.Completed, "")]
+    [InlineData(422, "\uFEFF{\"reason\":\"marked\"}", SagaCallStatus.Rejected, "422: marked")]
     [InlineData(204, "", SagaCallStatus.Completed, "")]
     [InlineData(200, "no json", SagaCallStatus.Bug, "answered 200 with a body that is not JSON")]
     [InlineData(200, "{} {}", SagaCallStatus.Bug, "answered 200 with a body that is not JSON")]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
+using GrainDb.Shared;
 
 namespace GrainDb.Grains.Sagas.Http;
 
@@ -18,9 +19,10 @@ internal static class HttpAnswer
     public static SagaCallResult Read(HttpStatusCode status, ReadOnlySpan<byte> body, bool isTooLong)
     {
         var number = (int)status;
+        body = JsonEncoding.ToUtf8(body);
         return number switch
         {
-            >= 200 and < 300 when isTooLong => Bug(
+            >= 200 and < 300 when isTooLong || body.Length > SagaLimits.MaxDocumentBytes => Bug(
                 $"answered {number} with more than {SagaLimits.MaxDocumentBytes} bytes"
             ),
             >= 200 and < 300 => Completed(number, body),
