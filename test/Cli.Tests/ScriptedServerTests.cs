@@ -258,5 +258,24 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         Assert.Contains($"with {Importer.MaxBatchRows} rows stored", run.Errors, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("""{"code":"forbidden","outcome":"notApplied"}""")]
+    [InlineData("""{"leases":[],"cursor":"more"}""")]
+    [InlineData("""{"leases":[],"unavailable":["system.leases.us"]}""")]
+    [InlineData("""{"leases":[],"sweeping":["default"]}""")]
+    [InlineData("""{"leases":[{"keys":[],"keysUncertain":"no answer"}]}""")]
+    public async Task Without_a_whole_list_of_leases_an_import_reads_its_keys(string list)
+    {
+        Answer("/v1/keyspaces/default", """{"family":"strong"}""");
+        Answer("/v1/admin/leases", list);
+        Answer(
+            "/v1/batch",
+            """{"results":[{"code":"key_not_found"},{"status":200},{"code":"request_too_large"}]}""",
+            """{"results":[{"status":200,"leaseDigest":"d"}]}"""
+        );
+
+        await User.Piping("key,value\na,1\nb,2\nc,3\n").FailsAsync(2, "line 4 takes the key 'c'", "import", "--strict");
+    }
+
     private void Answer(string path, params string[] answers) => _answers[path] = new(answers);
 }

@@ -108,13 +108,8 @@ internal sealed class ImportVerb : KeyspaceVerb
         );
         var (keyspace, csv) = (KeyspaceName(context), ReadCsvOptions(context, layout));
         await using var input = context.OpenInput(context.Get(_file));
-        var importer = context.Get(_dryRun)
-            ? null
-            : new Importer(
-                context.Connection.Client,
-                keyspace,
-                await context.Connection.IsEventualAsync(keyspace, cancellationToken)
-            );
+        var isDryRun = context.Get(_dryRun);
+        var isEventual = !isDryRun && await context.Connection.IsEventualAsync(keyspace, cancellationToken);
         await using var spool = input.CanSeek ? null : await ImportFile.SpoolAsync(input, cancellationToken);
         var format = context.Get(_format)
             ?? (
@@ -130,11 +125,29 @@ internal sealed class ImportVerb : KeyspaceVerb
         };
 
         var rows = Check(context.Output, file, context.Get(_strict), cancellationToken);
-        if (importer is null)
+        if (isDryRun)
+        {
             Preview(context.Output, file, cancellationToken);
-        else
-            await StoreAsync(context.Output, file, rows, importer, cancellationToken);
+            return ExitCode.Success;
+        }
+
+        if (!isEventual)
+            await CheckLeasesAsync(context, file, cancellationToken);
+        var importer = new Importer(context.Connection.Client, keyspace, isEventual);
+        await StoreAsync(context.Output, file, rows, importer, cancellationToken);
         return ExitCode.Success;
+    }
+
+    /// <summary>A search that fails stops nothing: the write reports a refused key with its line.</summary>
+    private async Task CheckLeasesAsync(VerbContext context, ImportFile file, CancellationToken cancellationToken)
+    {
+        var leased = new LeasedRows(context.Connection, KeyspaceName(context));
+        using (var progress = context.Output.Progress())
+            await leased.SearchAsync(file, progress, cancellationToken);
+        if (leased.Problem is { } problem)
+            context.Output.Note($"Not all keys could be checked for leases ({problem}).");
+        if (leased.Warning is { } warning)
+            Warn(context.Output, [warning], context.Get(_strict));
     }
 
     private CsvOptions ReadCsvOptions(VerbContext context, RowLayout layout)
@@ -166,14 +179,18 @@ internal sealed class ImportVerb : KeyspaceVerb
 
         if (file.SkippedLines > 0)
             output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
-        var warnings = repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning];
+        Warn(output, repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning], isStrict);
+        return rows;
+    }
+
+    private static void Warn(Output output, IReadOnlyList<string> warnings, bool isStrict)
+    {
         foreach (var warning in warnings)
             output.Note($"Warning: {warning}");
         if (isStrict && warnings.Count > 0)
             throw new VerbException(
                 $"--strict refuses the file for {Shown.Count(warnings.Count, "warning")}. Nothing is stored."
             );
-        return rows;
     }
 
     private static void Preview(Output output, ImportFile file, CancellationToken cancellationToken)
