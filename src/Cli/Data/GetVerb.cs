@@ -68,14 +68,18 @@ internal sealed class GetVerb : KeyspaceVerb
             : [];
     }
 
+    private static string ForTerminal(Blob value)
+    {
+        var text = Shown.Lines(Values.IsJsonType(value.MediaType) ? ReadableJson.Of(value.Text) : value.Text);
+        return text.EndsWith('\n') ? text : text + '\n';
+    }
+
     private static void Print(VerbContext context, Blob value)
     {
         if (!context.Shell.IsOutputTerminal)
             context.Output.Bytes.Write(value.Bytes.Span);
         else if (Utf8.IsValid(value.Bytes.Span))
-            context.Output.Bytes.Write(
-                Encoding.UTF8.GetBytes(Shown.Lines(value.Text) + (value.Text.EndsWith('\n') ? "" : "\n"))
-            );
+            context.Output.Bytes.Write(Encoding.UTF8.GetBytes(ForTerminal(value)));
         else
             context.Output.Note(
                 $"The value is {Shown.Size(value.Bytes.Length)} of {value.MediaType}, and not text. "

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
 using GrainDb.Client.Http;
@@ -119,6 +120,24 @@ internal sealed class PutVerb : KeyspaceVerb
             throw new VerbException(
                 "There is no value, and standard input is empty. To store an empty value, give \"\" or --file -."
             );
-        return new Blob(bytes, context.Get(_type) ?? Values.GuessType(bytes));
+        var type = context.Get(_type);
+        var value = new Blob(bytes, type ?? Values.GuessType(bytes));
+        if (type is null || Values.IsJsonType(type))
+            WarnOfEncoding(context.Output, value);
+        return value;
+    }
+
+    private static void WarnOfEncoding(Output output, Blob value)
+    {
+        if (Values.FindOddJsonEncoding(value.Bytes.Span) is not { } encoding)
+            return;
+        output.Note(
+            $"Warning: the value is JSON in {encoding}, which many programs cannot read. "
+                + $"It keeps its bytes, and gets the type {value.MediaType}."
+        );
+        output.Note(
+            "To convert it, save it as UTF-8 without a byte-order mark. In Windows PowerShell: "
+                + """[IO.File]::WriteAllText("$pwd/new.json", (Get-Content -Raw old.json))"""
+        );
     }
 }

@@ -29,7 +29,7 @@ internal sealed record Row(Key Key, Blob? Value, DateTimeOffset? ExpiresAt, stri
     public string ShownExpiry => LeaseDigest is null ? Shown.Time(ExpiresAt) : "with its lease";
 
     public string ShownValue =>
-        Value is { } value ? Shown.Value(value.Bytes)
+        Value is { } value ? Values.Preview(value)
         : IsExpired ? "(expired)"
         : "(deleted)";
 

@@ -4,6 +4,7 @@ using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
+using GrainDb.Shared;
 
 namespace GrainDb.Cli.Data;
 
@@ -50,7 +51,7 @@ internal sealed class TransactVerb : Verb
     {
         if (context.Get(_repetition) && context.Get(_idempotencyKey) is null)
             throw new VerbException("--repetition needs --idempotency-key.");
-        var body = JsonInput.ToUtf8(
+        var body = JsonEncoding.ToUtf8(
             await context.ReadInputAsync(context.Get(_file), MaxDocumentBytes, cancellationToken)
         );
         var request = Parse(body);
@@ -125,7 +126,7 @@ internal sealed class TransactVerb : Verb
         )
             return "(does not exist)";
         return row.TryGetProperty("json", out _) || row.TryGetProperty("value64", out _)
-            ? Shown.Value(row.Deserialize(WireJson.Default.RowDocument)!.ReadValue().Bytes)
+            ? Values.Preview(row.Deserialize(WireJson.Default.RowDocument)!.ReadValue())
             : Shown.Cut(row.Text("value"));
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Unicode;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Shared;
 
 namespace GrainDb.Cli.Data;
 
@@ -29,13 +30,30 @@ internal static class Values
     }
 
     /// <summary>Whether the value says that it is JSON, and is.</summary>
-    public static bool IsJson(Blob value)
+    public static bool IsJson(Blob value) => IsJsonType(value.MediaType) && IsDocument(value.Bytes.Span);
+
+    public static bool IsJsonType(string mediaType)
     {
-        var type = value.MediaType.Split(';')[0].Trim();
-        return (
-                type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase)
-                || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase)
-            ) && IsDocument(value.Bytes.Span);
+        var type = mediaType.Split(';')[0].Trim();
+        return type.Equals(Connection.JsonType, StringComparison.OrdinalIgnoreCase)
+            || type.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
+    }
+
+    /// <summary>The beginning of a value, for a table.</summary>
+    public static string Preview(Blob value) =>
+        !Utf8.IsValid(value.Bytes.Span) ? $"(binary, {Shown.Size(value.Bytes.Length)})"
+        : IsJsonType(value.MediaType) ? Shown.Json(value.Text)
+        : Shown.Cut(value.Text);
+
+    /// <summary>Names the encoding of JSON that is not plain UTF-8; null for all other bytes.</summary>
+    public static string? FindOddJsonEncoding(ReadOnlySpan<byte> value)
+    {
+        if (JsonEncoding.FindMark(value) is { } encoding)
+            return IsDocument(JsonEncoding.ToUtf8(value))
+                ? $"{encoding.WebName.ToUpperInvariant()} with a byte-order mark"
+                : null;
+        // The reader does not decode strings, so it also takes a code page such as windows-1252.
+        return !Utf8.IsValid(value) && IsDocument(value) ? "another encoding than UTF-8" : null;
     }
 
     /// <summary>Decodes either alphabet of base64, with or without padding.</summary>

@@ -26,9 +26,9 @@ internal static partial class Shown
     public static string Key(ReadOnlyMemory<byte> key) =>
         Utf8.IsValid(key.Span) ? Encoding.UTF8.GetString(key.Span) : $"base64:{Base64Url.EncodeToString(key.Span)}";
 
-    /// <summary>The beginning of a value, for a table.</summary>
-    public static string Value(ReadOnlyMemory<byte> value) =>
-        Utf8.IsValid(value.Span) ? Cut(Encoding.UTF8.GetString(value.Span)) : $"(binary, {Size(value.Length)})";
+    /// <summary>The beginning of a JSON document, for a table.</summary>
+    public static string Json(string json) =>
+        Cut(ReadableJson.Of(Cut(json, (ValueWidth + 1) * ReadableJson.LongestEscape)));
 
     public static string Cut(string text, int width = ValueWidth) =>
         text.Length <= width

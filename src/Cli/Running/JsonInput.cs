@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 
@@ -7,16 +6,6 @@ namespace GrainDb.Cli.Running;
 /// <summary>JSON documents that people give to verbs.</summary>
 internal static class JsonInput
 {
-    /// <summary>Notepad and PowerShell write byte-order marks and UTF-16.</summary>
-    public static byte[] ToUtf8(byte[] file) =>
-        file switch
-        {
-            [0xEF, 0xBB, 0xBF, .. var rest] => rest,
-            [0xFF, 0xFE, .. var rest] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, rest),
-            [0xFE, 0xFF, .. var rest] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, rest),
-            _ => file,
-        };
-
     /// <summary>Returns why the bytes are not one JSON document, with the line; null if they are.</summary>
     public static string? FindProblem(byte[] json)
     {

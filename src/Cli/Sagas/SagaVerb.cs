@@ -4,6 +4,7 @@ using System.Text.Json;
 using GrainDb.Cli.Running;
 using GrainDb.Client.Http;
 using GrainDb.Engine.Sagas;
+using GrainDb.Shared;
 
 namespace GrainDb.Cli.Sagas;
 
@@ -23,7 +24,7 @@ internal abstract class SagaVerb(string name, string description) : Verb(name, d
         CancellationToken cancellationToken
     )
     {
-        var json = JsonInput.ToUtf8(await context.ReadInputAsync(path, MaxFileBytes, cancellationToken));
+        var json = JsonEncoding.ToUtf8(await context.ReadInputAsync(path, MaxFileBytes, cancellationToken));
         if (path is null && json.Length == 0)
             return json;
         var source = path is null or "-" ? "Standard input" : path;

@@ -61,10 +61,16 @@ internal sealed class ShowSagaVerb : SagaVerb
                 step.Text("service"),
                 step.Text("status"),
                 step.Text("failedAttempts"),
-                Shown.Cut(step.Text("output")),
+                OutputOf(step),
                 step.Text("reason")
             );
     }
+
+    /// <summary>An output that is a string is shown as its text, in which a backslash begins no escape.</summary>
+    private static string OutputOf(JsonElement step) =>
+        step.Member("output").ValueKind == JsonValueKind.String
+            ? Shown.Cut(step.Text("output"))
+            : Shown.Json(step.Text("output"));
 
     private static async Task PrintHistoryAsync(VerbContext context, string id, CancellationToken cancellationToken)
     {
