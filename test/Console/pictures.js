@@ -63,6 +63,7 @@ async function oneRegion() {
         ['ring', 'ring', { key: 'x' }],
         ['keys', 'keys', { keyspace: 'shop', prefix: 'prices/', key: 'prices/apple' }],
         ['siblings', 'keys', { keyspace: 'carts', key: 'ada' }],
+        ['leases', 'leases'],
         ['sagas', 'sagas'],
         ['saga', 'sagas', { id: 'trip-4711' }],
         ['order', 'sagas', { id: 'o-2' }],

@@ -9,6 +9,7 @@ import { overviewPage } from './cluster/overview.js';
 import { rangesPage } from './cluster/ranges.js';
 import { ringPage } from './cluster/ring.js';
 import { keysPage } from './keys/keys.js';
+import { leasesPage } from './keys/leases.js';
 import { regionsPage } from './regions/regions.js';
 import { sagasPage } from './sagas/sagas.js';
 
@@ -17,6 +18,7 @@ const PAGES = [
     { name: 'ring', title: 'Ring', view: ringPage },
     { name: 'ranges', title: 'Ranges', view: rangesPage },
     { name: 'keys', title: 'Keys', view: keysPage, admitsScopes: true },
+    { name: 'leases', title: 'Leases', view: leasesPage },
     { name: 'sagas', title: 'Sagas', view: sagasPage },
     { name: 'regions', title: 'Regions', view: regionsPage },
 ];

@@ -35,6 +35,14 @@ export function clusterCases() {
                 .waitFor();
     });
 
+    scenario('the overview shows the warnings of the nodes', { role: 'reader' }, async tab => {
+        const json = { ...(await cluster.call('GET', '/v1/nodes')), warnings: ['node node2 has damaged runs'] };
+        await tab.page.route('**/v1/nodes', route => route.fulfill({ json }));
+        await tab.sees(json.warnings[0], 'Warnings of the nodes');
+        await tab.link(/^Warnings 1 /).click();
+        await tab.page.getByRole('heading', { name: 'Warnings', exact: true }).waitFor();
+    });
+
     scenario('one region needs no table', { role: 'admin' }, async tab => {
         await tab.link('Regions').click();
         await tab.sees('The region local has 3 nodes', 'This database has one region');
@@ -114,12 +122,15 @@ export function clusterCases() {
         async tab => {
             await tab.sees(/nodes are up, and all \d+ ranges are healthy/);
             await cluster.kill('node3');
-            await tab.sees(/node3 is down.* in an unknown state.* under-replicated/);
+            await tab.sees(/node3 is down.* unavailable.* degraded/);
+            const { ranges } = await cluster.status();
+            assert.ok(ranges.unavailable > 0);
+            await tab.link(new RegExp(`^Ranges unavailable ${ranges.unavailable} `)).waitFor();
             await tab.link('Ranges').click();
             await tab.link(/^Range \d+$/).click();
-            await tab.sees('No replica reports its state: node3 does not answer.');
+            await tab.sees('No majority of its replicas can take a write: node3 does not answer.');
             await tab.link('Overview').click();
-            await tab.link(/^Ranges under-replicated/).click();
+            await tab.link(/^Ranges degraded/).click();
             await tab.link(/^Range \d+$/).click();
             await tab.sees(/It has a majority.*node3 does not answer/);
 

@@ -111,6 +111,58 @@ export function keyCases() {
         await tab.button('Back').click();
     });
 
+    scenario(
+        'the pages of leases miss none, and an operator ends one',
+        { role: 'operator', refused: /status of 410/ },
+        async tab => {
+            const [{ id }] = await Promise.all(
+                Array.from({ length: 26 }, () => cluster.call('POST', '/v1/leases', { ttl: '1h' })),
+            );
+            await cluster.put('default', ODD_TEXT, 'held', 'text/plain', `&lease=${id}`);
+            const digest = (await cluster.read('default', ODD_TEXT)).headers.get('GrainDb-Lease-Digest');
+            const digests = () => tab.card('Living leases').locator('code').allTextContents();
+            await tab.visit('leases');
+            const found = await digests();
+            do {
+                await tab.visit('leases', (await tab.link('Next page').getAttribute('href')).split('?')[1]);
+                found.push(...(await digests()));
+            } while (await tab.link('Next page').count());
+            assert.deepEqual(
+                found,
+                (await cluster.call('GET', '/v1/admin/leases')).leases.map(lease => lease.digest),
+            );
+
+            await tab.visit('keys', { key: ODD_TEXT });
+            await tab.link(digest).click();
+            await tab.sees(ODD_TEXT, 'Lease');
+            await tab.page.getByRole('row', { name: /60\smin \d\d\smin/ }).waitFor();
+            assert.ok(!(await tab.page.content()).includes(id));
+            await tab.act(`End ${digest}`);
+            await tab.sees('This lease has ended.');
+            assert.equal((await cluster.read('default', ODD_TEXT)).status, 404);
+        },
+    );
+
+    scenario('JSON of .NET is readable in every view, and an edit keeps its bytes', { role: 'writer' }, async tab => {
+        const json = String.raw`{"name":"J\u00FCrgen \uD83D\uDE00 \u003Cem\u003E\u202E"}`;
+        const shown = 'Jürgen 😀 <em>\\u202E';
+        for (const keyspace of ['default', 'carts']) await cluster.put(keyspace, 'de', json, JSON_TYPE);
+        await cluster.put('carts', 'de', json, 'text/plain');
+        await tab.visit('keys', { key: 'de' });
+        for (const card of ['Value', 'Versions']) await tab.sees(shown, card);
+        await tab.act('Edit');
+        assert.equal(await stored('default', 'de'), json);
+
+        await tab.visit('keys', { keyspace: 'carts', key: 'de' });
+        for (const sibling of [shown, json]) await tab.sees(sibling, 'Value');
+
+        await cluster.fetch('POST', '/v1/sagas', `{"id":"trip-de","definition":"trip","input":${json}}`, JSON_TYPE);
+        await tab.visit('sagas', { id: 'trip-de' });
+        await tab.sees(shown);
+        await tab.card('Time line').locator('summary').first().click();
+        await tab.sees(shown, 'Time line');
+    });
+
     scenario('a sibling is kept with all its digits, and a counter shows its value', { role: 'writer' }, async tab => {
         const values = ['{"id": 9007199254740993}', '{"id": 9007199254740995}'];
         for (const value of values) await cluster.put('carts', 'bob', value, JSON_TYPE);

@@ -1,12 +1,38 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { bytesOf, nameOf } from '../../../src/Api/Console/base/bytes.js';
-import { indent, parseKeeping } from '../../../src/Api/Console/base/json.js';
-import { healthOf } from '../../../src/Api/Console/cluster/health.js';
+import { indent, parseKeeping, pretty, readable } from '../../../src/Api/Console/base/json.js';
+import { byAttention, healthOf } from '../../../src/Api/Console/cluster/health.js';
 import { addReading, METRIC } from '../../../src/Api/Console/cluster/metrics.js';
 import { verdictOf } from '../../../src/Api/Console/cluster/verdict.js';
 
+/** The tests of the verbs read the same cases. */
+const shared = JSON.parse(readFileSync(new URL('shared.json', import.meta.url)));
+
 export function logicCases() {
+    test('JSON is as readable as in the verbs', () => {
+        for (const [stored, shown] of shared.readable) assert.equal(readable(stored), shown);
+        assert.equal(pretty('\ufeff["\\u00FC"]'), '[\n  "ü"\n]');
+        assert.equal(pretty('["\\u00FC", "cut'), '["ü", "cut');
+    });
+
+    test('a range has the health that the verb gives it', () => {
+        for (const { health, ...range } of shared.ranges) assert.equal(healthOf(range), health, JSON.stringify(range));
+    });
+
+    test('among equally healthy ranges, those of users with data come first', () => {
+        const sorted = [
+            ['system.sagas', 0, 'degraded'],
+            ['shop', 5],
+            ['idle', null],
+            ['default', 0],
+            ['system.meta', 90],
+            ['cache', null],
+        ].map(([keyspace, keys, health = 'healthy'], index) => ({ id: 9 - index, keyspace, keys, health }));
+        assert.deepEqual(sorted.toReversed().sort(byAttention), sorted);
+    });
+
     test('the name of a key gives its bytes back', () => {
         const parts = ['', '\\', 'x41', 'x', ' ', '\n', '\ufeff', '\u202e', 'א', '😀', [0xff], [0xc3]].map(part => [
             ...Buffer.from(part),
@@ -30,17 +56,17 @@ export function logicCases() {
     test('only voters count for a majority', () => {
         const replicas = ['member', 'idle', 'unreachable', 'recovering'].map((state, node) => ({ state, node }));
         const voters = replicas.slice(0, 3);
-        assert.equal(healthOf({ replicas, configuration: { voters } }), 'under-replicated');
+        assert.equal(healthOf({ replicas, configuration: { voters } }), 'degraded');
         assert.equal(
             healthOf({ replicas, configuration: { voters, joint: true, outgoing: replicas.slice(1) } }),
             'unavailable',
         );
-        assert.equal(healthOf({ replicas: [replicas[2]] }), 'unknown');
+        assert.equal(healthOf({ replicas: [replicas[2]] }), 'unavailable');
         const inStates = (...states) => states.map((state, node) => ({ node, state }));
-        assert.equal(healthOf({ replicas: inStates('member', 'member', 'behind') }), 'under-replicated');
+        assert.equal(healthOf({ replicas: inStates('member', 'member', 'behind') }), 'degraded');
         assert.equal(healthOf({ replicas: inStates('member', 'unreachable', 'behind') }), 'unavailable');
-        assert.equal(healthOf({ replicas: inStates('member'), lacksReplicas: true }), 'under-replicated');
-        assert.equal(healthOf({ replicas: inStates('member'), lacksReadersIn: ['us'] }), 'under-replicated');
+        assert.equal(healthOf({ replicas: inStates('member'), lacksReplicas: true }), 'degraded');
+        assert.equal(healthOf({ replicas: inStates('member'), lacksReadersIn: ['us'] }), 'degraded');
     });
 
     test('the verdict is good only if every source has answered', () => {

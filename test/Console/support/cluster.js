@@ -207,6 +207,19 @@ export class Cluster {
         return this.call('POST', '/v1/transact', { writes: keys.map(key => ({ put: { keyspace, key, value: '1' } })) });
     }
 
+    /** What `graindb status --json` prints. */
+    status() {
+        const verb = spawn(
+            process.env.GRAINDB_PROGRAM,
+            ['status', '--json', '--timeout', '60s', '--endpoint', this.url],
+            {
+                stdio: ['ignore', 'pipe', 'inherit'],
+                env: { ...process.env, GRAINDB_KEY: this.admin },
+            },
+        );
+        return json(verb.stdout);
+    }
+
     createKey(role, more) {
         return this.call('POST', '/v1/admin/keys', { name: 'Grace', role, ...more });
     }

@@ -27,6 +27,8 @@ export async function loadSample(cluster) {
         Array.from({ length: 500 }, (_, index) => `invoices/${1000 + index}`),
     );
     await cluster.put('default', 'x', 'hello');
+    const lease = await cluster.call('POST', '/v1/leases', { ttl: '1h' });
+    await cluster.put('default', 'locks/reports', 'worker 7', 'text/plain', `&lease=${lease.id}`);
     for (const [price, name] of [
         ['9.50', 'shop admin'],
         ['9.90', 'shop admin'],

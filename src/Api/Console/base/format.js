@@ -2,6 +2,7 @@
 export const UNKNOWN = '–';
 
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+const SECONDS_PER_UNIT = { ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };
 const COUNTER_DIGITS = 4;
 
 const known = format => value => (value === null || value === undefined ? UNKNOWN : format(value));
@@ -23,6 +24,9 @@ export const duration = known(seconds => {
         seconds < 1 ? [0.001, 'ms'] : seconds < 120 ? [1, 's'] : seconds < 7200 ? [60, 'min'] : [3600, 'h'];
     return `${number(seconds / length)}\u00a0${unit}`;
 });
+
+/** Reads a duration of the API, like "8250ms". */
+export const secondsOf = text => parseInt(text, 10) * SECONDS_PER_UNIT[text.replace(/^\d+/, '')];
 
 /** In UTC, like the logs of the nodes. */
 export const exactTime = at => new Date(at).toISOString().replace('T', ' ').replace('Z', ' UTC');

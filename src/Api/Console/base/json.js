@@ -1,5 +1,8 @@
 // Handles users' JSON as text. JSON.parse would round large numbers, reorder members and drop duplicates.
 const MAX_INDENT_LEVELS = 32;
+/** Also matches an escaped backslash, so that the text after it is not taken for an escape. */
+const ESCAPES = /\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|\\u[0-9a-fA-F]{4}/g;
+const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/u;
 
 const opens = token => token === '{' || token === '[';
 const closes = token => token === '}' || token === ']';
@@ -24,6 +27,29 @@ export function isJson(text) {
     } catch {
         return false;
     }
+}
+
+/**
+ * Gives visible characters as they are and invisible ones as escapes, like the verbs (ReadableJson.cs). It stays the
+ * same document, but not the same bytes: it is only for showing.
+ */
+export const readable = text =>
+    text
+        .replace(ESCAPES, escape => {
+            const character = JSON.parse(`"${escape}"`);
+            return INVISIBLE.test(character) ? escape : JSON.stringify(character).slice(1, -1);
+        })
+        // Answers about sagas have invisible characters as they are, also if they were sent as escapes.
+        .replace(/[\x7f-\u{10ffff}]/gu, character =>
+            INVISIBLE.test(character) ? character.split('').map(escapeOf).join('') : character,
+        );
+
+const escapeOf = unit => `\\u${unit.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
+
+/** JSON for people. Of a document that was cut it can change only the escapes. */
+export function pretty(text) {
+    const json = text.replace(/^\ufeff/, '');
+    return readable(isJson(json) ? indent(json) : json);
 }
 
 /** Changes only the white space of valid JSON. */

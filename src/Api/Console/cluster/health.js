@@ -1,13 +1,13 @@
-// What the states of its replicas mean for a range. The majority rule is that of `graindb status` (RangeHealth.cs).
+// What the states of its replicas mean for a range. Rules and words are those of `graindb status` (RangeHealth.cs),
+// and test/Console/cases/shared.json holds both to them.
 import { listed, words } from '../base/format.js';
 
 /** The tone of each health, worst first. */
-export const HEALTH = { unavailable: 'bad', unknown: 'bad', 'under-replicated': 'warn', healthy: 'good' };
+export const HEALTH = { unavailable: 'bad', degraded: 'warn', healthy: 'good' };
 
 const CONSEQUENCES = {
     unavailable: 'No majority of its replicas can take a write',
-    unknown: 'No replica reports its state',
-    'under-replicated': 'It has a majority, but fewer working replicas than it should',
+    degraded: 'It has a majority, but fewer working replicas than it should',
 };
 
 export const works = replica => replica.state === 'idle' || replica.state === 'member';
@@ -18,15 +18,31 @@ export const isReader = replica => replica.role === 'reader';
 export const waitingForRegion = range => (range.undecided ?? []).filter(transaction => !transaction.anchorReachable);
 
 export function healthOf({ replicas, configuration, lacksReplicas, lacksReadersIn }) {
-    if (replicas.every(replica => replica.state === 'unreachable')) return 'unknown';
     const working = new Set(replicas.filter(works).map(replica => replica.node));
     const hasMajority = members => members.filter(member => working.has(member.node)).length > members.length / 2;
     // Readers, and a replica that a move is still filling, do not vote. While the voters change, the old and the new
     // ones each need a majority.
     const voters = configuration?.voters.length ? configuration.voters : replicas.filter(replica => !isReader(replica));
     if (!hasMajority(voters) || (configuration?.joint && !hasMajority(configuration.outgoing))) return 'unavailable';
-    return replicas.every(works) && !lacksReplicas && !lacksReadersIn ? 'healthy' : 'under-replicated';
+    return replicas.every(works) && !lacksReplicas && !lacksReadersIn ? 'healthy' : 'degraded';
 }
+
+const severity = range => Object.keys(HEALTH).indexOf(range.health);
+
+/** An idle range reports no number of keys, and can have data. Every database has `cache`, and few use it. */
+function interest({ keyspace, keys }) {
+    if (keyspace.startsWith('system.')) return 1;
+    if (keys > 0) return 4;
+    if (keyspace === 'cache') return 0;
+    return keys === 0 ? 2 : 3;
+}
+
+/** Sorts the worst ranges first, and among equals those with the data of users. */
+export const byAttention = (left, right) =>
+    severity(left) - severity(right) ||
+    waitingForRegion(right).length - waitingForRegion(left).length ||
+    interest(right) - interest(left) ||
+    left.id - right.id;
 
 export function explain(range) {
     const causes = range.replicas
@@ -42,7 +58,7 @@ export function explain(range) {
 
 export function leaderOf(range) {
     if (range.family === 'eventual') return 'needs none';
-    if (range.health === 'unknown') return 'unknown';
+    if (range.replicas.every(replica => replica.state === 'unreachable')) return 'unknown';
     return range.leader ?? (range.replicas.some(replica => replica.state === 'idle') ? 'none, idle' : 'none');
 }
 

@@ -4,7 +4,7 @@ import { h } from '../base/dom.js';
 import { duration, number, UNKNOWN } from '../base/format.js';
 import { watch } from '../base/live.js';
 import { link } from '../base/route.js';
-import { card, fullText, heading, loaded, note, table } from '../base/widgets.js';
+import { card, empty, fullText, heading, loaded, note, table } from '../base/widgets.js';
 import { sagaTable, watchSagas } from '../sagas/list.js';
 import { HEALTH } from './health.js';
 import { lagCard } from './lag.js';
@@ -12,7 +12,7 @@ import { addReading, METRIC } from './metrics.js';
 import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
 import { isCutOff } from './reach.js';
-import { watchNodes, watchOperations, watchRanges, watchRegionsOf } from './sources.js';
+import { watchNodes, watchOperations, watchRanges, watchRegionsOf, watchWarnings } from './sources.js';
 import { storageCard } from './storage.js';
 import { CUT_OFF, verdictOf } from './verdict.js';
 
@@ -29,6 +29,7 @@ export function overviewPage({ list }) {
     const requests = watchRequests();
     if (list === 'requests') return [heading('Requests'), requestsCard(requests)];
     if (list === 'operations') return [heading('Operations'), operationsCard(Infinity)];
+    if (list === 'warnings') return [heading('Warnings'), warningsCard()];
     const sources = {
         nodes: watchNodes(),
         ranges: watchRanges(),
@@ -53,6 +54,7 @@ export function overviewPage({ list }) {
             isAlone ? { ...sources, nodes: { value: regions.flatMap(region => region.nodes) } } : sources,
             isAlone ? 'regions' : 'ring',
         ),
+        watchWarnings().value?.length > 0 && warningsCard(),
         h('div.halves', isAlone ? knownNodesCard(regions) : nodesCard(), requestsCard(requests)),
         regions && lagCard(regions),
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
@@ -70,10 +72,13 @@ function tiles({ nodes, ranges, stuck, operations, requests }, nodesPage) {
             `${all.filter(node => node.live).length} of ${all.length}`,
             all.every(node => node.live) ? 'good' : 'bad',
         ]),
-        ['healthy', 'under-replicated', 'unavailable', 'unknown'].map(health =>
+        ['healthy', 'degraded', 'unavailable'].map(health =>
             tile(`Ranges ${health}`, link('ranges', { health }), '/v1/ranges', ranges, all =>
                 counted(all.filter(range => range.health === health).length, HEALTH[health]),
             ),
+        ),
+        tile('Warnings', link('overview', { list: 'warnings' }), '/v1/nodes', watchWarnings(), all =>
+            counted(all.length, 'warn'),
         ),
         tile(
             'Stuck sagas',
@@ -105,6 +110,15 @@ function tile(label, href, metric, source, read) {
     const [figure, tone] = source.error ? ['unknown', 'bad'] : source.value ? read(source.value) : ['…', 'plain'];
     return h(`a.tile.${tone}`, { href }, h('span', label), h('strong', figure), h('code', { title: metric }, metric));
 }
+
+/** Those that `graindb status` prints. */
+const warningsCard = () =>
+    card(
+        'Warnings of the nodes',
+        loaded(watchWarnings(), warnings =>
+            warnings.length > 0 ? warnings.map(warning => h('p', fullText(warning))) : empty('No warnings.'),
+        ),
+    );
 
 const requestsCard = source =>
     card(

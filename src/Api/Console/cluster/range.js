@@ -35,7 +35,7 @@ export const rangePage = id =>
         return [
             h(
                 `div.verdict.${HEALTH[range.health]}`,
-                h('h1', `Range ${range.id} is ${range.health === 'unknown' ? 'in an unknown state' : range.health}.`),
+                h('h1', `Range ${range.id} is ${range.health}.`),
                 range.health !== 'healthy' && h('p', explain(range)),
             ),
             range.undecided &&

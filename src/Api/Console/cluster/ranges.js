@@ -3,17 +3,21 @@ import { h } from '../base/dom.js';
 import { count, number, rate, size, words } from '../base/format.js';
 import { go } from '../base/route.js';
 import { badge, card, choice, field, form, heading, loaded, table, text, to } from '../base/widgets.js';
-import { HEALTH, isReader, lagOf, leaderOf, waitingForRegion, works } from './health.js';
+import { byAttention, HEALTH, isReader, lagOf, leaderOf, waitingForRegion, works } from './health.js';
 import { heatMap } from './heat.js';
 import { rangePage } from './range.js';
 import { watchRanges } from './sources.js';
 
 const PAGE_ROWS = 25;
-
-const severity = range => Object.keys(HEALTH).indexOf(range.health);
+/** Bookmarks from 0.3.0 have these words. Unmapped they would show no range, which looks like good news. */
+const FORMER_HEALTH = new Map([
+    ['under-replicated', 'degraded'],
+    ['unknown', 'unavailable'],
+]);
 
 export function rangesPage({ id, from, ...filter }) {
     if (id) return rangePage(id);
+    filter.health = FORMER_HEALTH.get(filter.health) ?? filter.health;
     return [
         heading(
             'Ranges',
@@ -65,12 +69,7 @@ function list(ranges, filter, from) {
     const found = ranges
         .filter(range => ['health', 'keyspace', 'leader'].every(name => !filter[name] || range[name] === filter[name]))
         .filter(range => !filter.node || range.replicas.some(replica => replica.node === filter.node))
-        .sort(
-            (left, right) =>
-                severity(left) - severity(right) ||
-                waitingForRegion(right).length - waitingForRegion(left).length ||
-                left.id - right.id,
-        );
+        .sort(byAttention);
     const shown = found.slice(from, from + PAGE_ROWS);
     return [
         table(

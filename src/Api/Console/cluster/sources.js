@@ -4,7 +4,10 @@ import { watch } from '../base/live.js';
 import { healthOf } from './health.js';
 import { recordHeat } from './heat.js';
 
-export const watchNodes = () => watch('nodes', async () => (await get('/v1/nodes')).nodes);
+const member = (source, name) => ({ ...source, value: source.value?.[name] });
+
+export const watchNodes = () => member(watch('/v1/nodes'), 'nodes');
+export const watchWarnings = () => member(watch('/v1/nodes'), 'warnings');
 export const watchRegions = () => watch('regions', async () => (await get('/v1/regions')).regions);
 export const watchOperations = () => watch('operations', async () => (await get('/v1/operations')).operations);
 

@@ -65,11 +65,7 @@ function rangeFindings(ranges) {
     const findings = [];
     for (const [health, tone] of Object.entries(HEALTH)) {
         const found = ranges.filter(range => range.health === health).length;
-        if (found > 0 && tone !== 'good')
-            findings.push([
-                tone,
-                `${count(found, 'range is', 'ranges are')} ${health === 'unknown' ? 'in an unknown state' : health}`,
-            ]);
+        if (found > 0 && tone !== 'good') findings.push([tone, `${count(found, 'range is', 'ranges are')} ${health}`]);
     }
     const waiting = new Set(ranges.flatMap(waitingForRegion).map(transaction => transaction.id)).size;
     return waiting > 0

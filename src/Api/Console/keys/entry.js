@@ -124,10 +124,12 @@ const details = (value, coordinator) =>
         Version: h('code', value.version),
         'Media type': text(value.contentType),
         Size: size(value.length),
-        Expires: value.expiresAt && time(value.expiresAt),
-        Lease: value.leaseDigest && h('code', value.leaseDigest),
+        Expires: value.leaseDigest ? 'with its lease' : value.expiresAt && time(value.expiresAt),
+        Lease: value.leaseDigest && leaseLink(value.leaseDigest),
         'Lease ends': value.leaseDigest && seesCluster() && endOfLease(value.leaseDigest),
     });
+
+const leaseLink = digest => (seesCluster() ? to('leases', { digest }, h('code', digest)) : h('code', digest));
 
 function endOfLease(digest) {
     const { value, error } = watchLease(digest);

@@ -2,7 +2,7 @@
 import { decode, hexOf } from '../base/bytes.js';
 import { h } from '../base/dom.js';
 import { size } from '../base/format.js';
-import { indent, isJson } from '../base/json.js';
+import { pretty, readable } from '../base/json.js';
 import { badge, code, empty, note, text as shortText } from '../base/widgets.js';
 import { MAX_SHOWN_BYTES } from './store.js';
 
@@ -25,7 +25,7 @@ export function valueView({ bytes, length, contentType }) {
         'div.stack',
         text === null
             ? h('pre.hex', { tabindex: 0 }, hexDump(bytes.subarray(0, shown)))
-            : code(isJsonType(contentType) && isJson(text) ? indent(text) : text),
+            : code(isJsonType(contentType) ? pretty(text) : text),
         length > shown && note(`The first ${size(shown)} of ${size(length)}.`),
     );
 }
@@ -35,7 +35,12 @@ export function valuePreview(row) {
     if (row.deleted) return h('span', badge('plain', 'deleted'));
     return row.value64
         ? h('span.muted', `${size(Math.floor((row.value64.length * 3) / 4))}, not text`)
-        : h('code', shortText(row.json ?? row.value));
+        : h('code', shortText(previewText(row)));
+}
+
+function previewText({ json, value, contentType }) {
+    const beginning = (json ?? value ?? '').slice(0, MAX_SHOWN_BYTES);
+    return json || isJsonType(contentType) ? readable(beginning) : beginning;
 }
 
 const hexDump = bytes =>

@@ -2,7 +2,7 @@
 import { get, path } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { number, time, UNKNOWN, words } from '../base/format.js';
-import { indent } from '../base/json.js';
+import { pretty } from '../base/json.js';
 import { watch } from '../base/live.js';
 import { may } from '../base/session.js';
 import { badge, card, code, facts, fullText, loaded, note, table, text } from '../base/widgets.js';
@@ -107,5 +107,5 @@ const detailsCard = saga =>
             Ended: saga.endedAt && time(saga.endedAt),
             Deadline: saga.deadline && [time(saga.deadline), ' ', saga.overdue && badge('warn', 'overdue')],
         }),
-        code(indent(saga.input)),
+        code(pretty(saga.input)),
     );

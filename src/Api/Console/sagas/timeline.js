@@ -2,7 +2,7 @@
 import { get, path } from '../base/api.js';
 import { h } from '../base/dom.js';
 import { exactTime, words } from '../base/format.js';
-import { indent } from '../base/json.js';
+import { pretty } from '../base/json.js';
 import { watch } from '../base/live.js';
 import { withQuery } from '../base/route.js';
 import { card, code, fullText, loaded, note, text, to } from '../base/widgets.js';
@@ -47,7 +47,7 @@ const item = row =>
             row.actor && [' by ', text(row.actor)],
             row.reason && note(fullText(row.reason)),
             DOCUMENTS.filter(name => row[name] && row[name] !== 'null').map(name =>
-                h('details', h('summary', name), code(indent(row[name]))),
+                h('details', h('summary', name), code(pretty(row[name]))),
             ),
         ),
     );
