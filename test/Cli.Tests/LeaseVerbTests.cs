@@ -82,10 +82,10 @@ public sealed class LeaseVerbTests(ClusterFixture fixture) : IDisposable
         await _user.SucceedsAsync("put", "replaced/c", "1", "--lease", lease.Id);
         var user = _user.Piping("key,value\nreplaced/a,2\nreplaced/b,2\nreplaced/c,2\n");
 
-        await user.FailsAsync(2, "line 3 takes the key 'replaced/b' out of its lease", "import", "--strict");
+        var warning = (await user.SucceedsAsync("import", "--strict")).Errors;
 
-        Assert.Null(await _keys.GetAsync("replaced/a", Ending));
-        Assert.Contains("has 2 such rows", (await user.SucceedsAsync("import")).Errors, StringComparison.Ordinal);
+        Assert.Contains("line 3 takes the key 'replaced/b' out of its lease", warning, StringComparison.Ordinal);
+        Assert.Contains("has 2 such rows", warning, StringComparison.Ordinal);
         Assert.Empty((await user.SucceedsAsync("import", "--strict")).Errors);
     }
 

@@ -273,8 +273,11 @@ public sealed class ScriptedServerTests : IAsyncLifetime
             """{"results":[{"code":"key_not_found"},{"status":200},{"code":"request_too_large"}]}""",
             """{"results":[{"status":200,"leaseDigest":"d"}]}"""
         );
+        Answer("/v1/transact", """{"committed":true,"commitTimestamp":"1","results":[]}""");
 
-        await User.Piping("key,value\na,1\nb,2\nc,3\n").FailsAsync(2, "line 4 takes the key 'c'", "import", "--strict");
+        var run = await User.Piping("key,value\na,1\nb,2\nc,3\n").SucceedsAsync("import");
+
+        Assert.Contains("line 4 takes the key 'c'", run.Errors, StringComparison.Ordinal);
     }
 
     private void Answer(string path, params string[] answers) => _answers[path] = new(answers);

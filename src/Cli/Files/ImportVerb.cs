@@ -138,7 +138,7 @@ internal sealed class ImportVerb : KeyspaceVerb
         return ExitCode.Success;
     }
 
-    /// <summary>A search that fails stops nothing: the write reports a refused key with its line.</summary>
+    /// <summary>This never stops an import: <c>--strict</c> judges the file, and not the database.</summary>
     private async Task CheckLeasesAsync(VerbContext context, ImportFile file, CancellationToken cancellationToken)
     {
         var leased = new LeasedRows(context.Connection, KeyspaceName(context));
@@ -147,7 +147,7 @@ internal sealed class ImportVerb : KeyspaceVerb
         if (leased.Problem is { } problem)
             context.Output.Note($"Not all keys could be checked for leases ({problem}).");
         if (leased.Warning is { } warning)
-            Warn(context.Output, [warning], context.Get(_strict));
+            context.Output.Note($"Warning: {warning}");
     }
 
     private CsvOptions ReadCsvOptions(VerbContext context, RowLayout layout)
@@ -179,18 +179,14 @@ internal sealed class ImportVerb : KeyspaceVerb
 
         if (file.SkippedLines > 0)
             output.Note($"Skipped {Shown.Count(file.SkippedLines, "line")} above the header.");
-        Warn(output, repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning], isStrict);
-        return rows;
-    }
-
-    private static void Warn(Output output, IReadOnlyList<string> warnings, bool isStrict)
-    {
+        var warnings = repeated.Warning is null ? file.Warnings : [.. file.Warnings, repeated.Warning];
         foreach (var warning in warnings)
             output.Note($"Warning: {warning}");
         if (isStrict && warnings.Count > 0)
             throw new VerbException(
                 $"--strict refuses the file for {Shown.Count(warnings.Count, "warning")}. Nothing is stored."
             );
+        return rows;
     }
 
     private static void Preview(Output output, ImportFile file, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
@@ -17,11 +18,15 @@ internal sealed class LeasedRows(Connection connection, string keyspace)
 {
     private const string ListPath = "/v1/admin/leases?limit=1000";
 
+    /// <summary>Reads bring the old values, and a warning is not worth downloading a whole keyspace.</summary>
+    private const int MaxReadMegabytes = 64;
+
     /// <summary>The list waits for silent regions, which the import may not need.</summary>
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
 
     private (long Line, Key Key)? _first;
     private long _count;
+    private long _readBytes;
 
     /// <summary>Null if no such row was found.</summary>
     public string? Warning =>
@@ -126,7 +131,11 @@ internal sealed class LeasedRows(Connection connection, string keyspace)
         try
         {
             var call = Call.Harmless(HttpMethod.Post, "/v1/batch", body, Connection.JsonType);
-            return (await connection.ReadAsync(call, cancellationToken)).Items("results");
+            var answer = await connection.ReadAsync(call, cancellationToken);
+            _readBytes += JsonMarshal.GetRawUtf8Value(answer).Length;
+            if (_readBytes > MaxReadMegabytes << 20)
+                Problem = $"the search ends after {MaxReadMegabytes} MiB";
+            return answer.Items("results");
         }
         catch (GrainDbException exception)
         {
