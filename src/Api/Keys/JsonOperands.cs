@@ -94,17 +94,11 @@ internal static class JsonOperands
                 ErrorCode.ValueTooLarge,
                 $"The value has {bytes.Length} bytes; the limit is {maxValueBytes}."
             );
-        return (
-            bytes,
-            MediaType.Check(
-                contentType
-                    ?? (
-                        HasJson(json) ? MediaType.Json
-                        : value is not null ? MediaType.Text
-                        : ""
-                    )
-            )
-        );
+        var fallback =
+            HasJson(json) ? MediaType.Json
+            : value is not null ? MediaType.Text
+            : "";
+        return (bytes, MediaType.Check(contentType, fallback));
     }
 
     private static bool HasJson(JsonElement json) => json.ValueKind != JsonValueKind.Undefined;

@@ -20,21 +20,24 @@ internal static class MediaType
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
     );
 
-    /// <summary>Checks a type and returns the one to store; empty for none.</summary>
+    /// <summary>
+    /// Checks a type and returns the one to store; <paramref name="fallback"/> if none was given. A range such as
+    /// <c>text/*</c> names no type, so it counts as none.
+    /// </summary>
     /// <exception cref="Interfaces.Errors.GrainDbException">It is not a media type, or too long.</exception>
-    public static string Check(string? contentType)
+    public static string Check(string? contentType, string fallback = "")
     {
         if (string.IsNullOrEmpty(contentType))
-            return "";
+            return contentType ?? fallback;
         if (contentType.Length > KeyLimits.MaxContentTypeBytes)
             throw BadInput.Request(
                 $"Content-Type has {contentType.Length} bytes; the limit is {KeyLimits.MaxContentTypeBytes}."
             );
-        return IsServable(contentType)
-            ? contentType
-            : throw BadInput.Request(
+        if (!IsServable(contentType))
+            throw BadInput.Request(
                 $"Content-Type is '{QueryParameters.Shorten(contentType)}'; it must be a media type like text/plain."
             );
+        return EssenceOf(contentType) is ['*', '/', ..] or [.., '/', '*'] ? fallback : contentType;
     }
 
     /// <summary>Returns the type for an answer; the default if the stored one is not valid in a header.</summary>
@@ -47,13 +50,18 @@ internal static class MediaType
     /// </remarks>
     private static bool IsServable(ReadOnlySpan<char> contentType)
     {
-        var semicolon = contentType.IndexOf(';');
-        var essence = (semicolon < 0 ? contentType : contentType[..semicolon]).Trim();
+        var essence = EssenceOf(contentType);
         var slash = essence.IndexOf('/');
         return slash > 0
             && slash < essence.Length - 1
             && !essence[..slash].ContainsAnyExcept(TokenCharacters)
             && !essence[(slash + 1)..].ContainsAnyExcept(TokenCharacters)
             && !contentType.ContainsAnyExceptInRange(' ', '~');
+    }
+
+    private static ReadOnlySpan<char> EssenceOf(ReadOnlySpan<char> contentType)
+    {
+        var semicolon = contentType.IndexOf(';');
+        return (semicolon < 0 ? contentType : contentType[..semicolon]).Trim();
     }
 }

@@ -32,6 +32,23 @@ public sealed class KeyRoutesTests : IAsyncLifetime
         Assert.NotEqual(version, Header(replaced, KeyHeaders.CommitTimestamp));
     }
 
+    [Theory]
+    [InlineData("*/*")]
+    [InlineData("text/*")]
+    [InlineData("*/* ; q=0.8")]
+    public async Task A_range_of_media_types_is_stored_as_if_none_was_given(string range)
+    {
+        await PutAsync("raw", "1", request => request.Content!.Headers.TryAddWithoutValidation("Content-Type", range));
+        await _server.SendJsonAsync(
+            HttpMethod.Post,
+            "/v1/batch",
+            $$$"""{"ops":[{"put":{"keyspace":"default","key":"json","json":1,"contentType":"{{{range}}}"}}]}"""
+        );
+
+        Assert.Equal("application/octet-stream", (await GetAsync("raw")).Content.Headers.ContentType?.ToString());
+        Assert.Equal("application/json", (await GetAsync("json")).Content.Headers.ContentType?.ToString());
+    }
+
     [Fact]
     public async Task A_value_comes_back_as_it_went_and_inert()
     {
