@@ -125,8 +125,9 @@ public static class GrainDbApi
         });
         services.AddOpenApi(DocumentName, openApi =>
         {
+            openApi.CreateSchemaReferenceId = BodySchemas.NameForFramework;
             openApi.AddDocumentTransformer<DocumentTransformer>();
-            openApi.AddOperationTransformer<RouteDocsTransformer>();
+            openApi.AddOperationTransformer(new RouteDocsTransformer(LeaseJson.Default));
             openApi.AddOperationTransformer<PermissionTransformer>();
         });
         return services;

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
@@ -12,9 +13,12 @@ namespace GrainDb.Api.Admin;
 internal sealed record ApiKeyBody
 {
     [Description("Required. For people and the audit log: 1 to 100 characters.")]
+    [Required]
     public string? Name { get; init; }
 
     [Description("Required: reader, writer, operator or admin. Each role includes those before it.")]
+    [Required]
+    [ClosedSet(typeof(Role))]
     public string? Role { get; init; }
 
     [Description("Limits a reader or writer to 1 to 64 keyspaces or prefixes. Without it the key can use all data.")]
@@ -30,6 +34,7 @@ internal sealed record ApiKeyBody
 internal sealed record ApiKeyScope
 {
     [Description("Required. The keyspace, which need not exist yet.")]
+    [Required]
     public string? Name { get; init; }
 
     [
@@ -50,7 +55,7 @@ internal sealed record ApiKeyScope
 internal sealed record ApiKeyView(
     string Id,
     string Name,
-    string Role,
+    [property: ClosedSet(typeof(Role))] string Role,
     IReadOnlyList<ApiKeyScope>? Keyspaces,
     string CreatedAt,
     string? ExpiresAt,

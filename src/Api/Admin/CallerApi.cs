@@ -12,6 +12,7 @@ internal sealed record CallerView(
     [property: Description(
         "reader, writer, operator or admin. If this node requires no keys, every caller is an admin."
     )]
+    [property: ClosedSet(typeof(Role))]
         string Role,
     [property: Description("The scopes of the API key; null if it can use all data.")]
         IReadOnlyList<ApiKeyScope>? Keyspaces

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Access;
@@ -8,6 +9,7 @@ namespace GrainDb.Api.Admin;
 internal sealed record JoinTokenBody
 {
     [Description("Required. For people and the audit log: 1 to 100 characters.")]
+    [Required]
     public string? Name { get; init; }
 
     [Description("A duration like 2h, or an RFC 3339 time, within the next 365 days. 24h by default.")]

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Api.Backups;
@@ -28,6 +29,7 @@ internal sealed record BackupBody
 internal sealed record RestoreBody
 {
     [Description("Name of the backup. Required.")]
+    [Required]
     public string? From { get; init; }
 
     [Description("The moment: a timestamp of 16 hex digits, or an RFC 3339 time. That of the backup by default.")]

@@ -33,6 +33,7 @@ internal static class BackupRoutes
             )
             .WithJsonBody(typeof(BackupBody), required: true)
             .WithIdempotency()
+            .WithResponseHeader("Location", "The job.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(BackupJob))
             .WithErrors(
                 ErrorCode.BackupNotFound,
@@ -60,6 +61,7 @@ internal static class BackupRoutes
             )
             .WithJsonBody(typeof(RestoreBody), required: true)
             .WithIdempotency()
+            .WithResponseHeader("Location", "The job.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(BackupJob))
             .WithErrors(
                 ErrorCode.BackupNotFound,

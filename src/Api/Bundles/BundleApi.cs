@@ -48,8 +48,12 @@ internal sealed class BundleApi(
                 $"For client libraries. Runs at most {BundlePart.MaxCount} requests for single keys or for "
                     + "/v1/transact at once, each with its own headers and its own answer."
             )
-            .WithRawBody($"The requests, as {BundlePart.MediaType}; at most {BundlePart.MaxBytes} bytes.")
-            .WithRawAnswer(StatusCodes.Status200OK, "The answers in the same form, in the order in which they end.")
+            .WithBody($"The requests; at most {BundlePart.MaxBytes} bytes.", new ContentDoc(BundlePart.MediaType))
+            .WithAnswer(
+                StatusCodes.Status200OK,
+                "The answers in the same form, in the order in which they end.",
+                new ContentDoc(BundlePart.MediaType)
+            )
             .WithErrors(ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
     }
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json;
+using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Changes;
 
@@ -18,8 +19,9 @@ public sealed record WatchPage(
 /// One change. It has the key as key or key64, or as both if it is text that no path can contain. Unless it is a
 /// deletion, it has the value as value, json or value64.
 /// </summary>
+[OmitsNulls]
 public sealed record WatchRow(
-    [property: Description("put or delete.")] string Event,
+    [property: Description("put or delete.")] [property: ClosedSet("put delete")] string Event,
     [property: Description("The position after this event. An event always has the same cursor.")] string Cursor,
     string Keyspace,
     string? Key,
@@ -40,3 +42,24 @@ public sealed record WatchRow(
     [Description("The digest of the lease with which it was put; absent for none.")]
     public string? LeaseDigest { get; init; }
 }
+
+/// <summary>The data of a server-sent event put or delete: a WatchRow without event and cursor.</summary>
+[OmitsNulls]
+internal sealed record WatchChange(
+    string Keyspace,
+    string? Key,
+    string? Key64,
+    string Version,
+    string? Prev,
+    string? TxnId,
+    bool? Expired,
+    string? ExpiresAt,
+    string? LeaseDigest,
+    string? ContentType,
+    string? Value,
+    JsonElement? Json,
+    string? Value64
+);
+
+/// <summary>The data of a server-sent event progress.</summary>
+internal sealed record WatchProgress(string ResolvedTimestamp);

@@ -41,9 +41,8 @@ internal static class WatchRoutes
                     + "and progress, whose data has resolvedTimestamp. "
                     + "The first progress comes at once, then one every 5 s. id is the cursor. "
                     + "If the server ends a stream, a comment says why. With wait: one JSON object.",
-                typeof(WatchPage),
-                "application/json",
-                EventStream.MediaType
+                ContentDoc.Json(typeof(WatchPage)),
+                new ContentDoc(EventStream.MediaType, typeof(WatchChange), typeof(WatchProgress))
             )
             .WithErrors(
                 ErrorCode.InvalidKey,

@@ -77,6 +77,7 @@ public sealed record ResolvedConflict
 }
 
 /// <summary>A page of resolved conflicts, newest first.</summary>
+[OmitsNulls]
 public sealed record ConflictList(
     IReadOnlyList<ConflictRow> Conflicts,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor,
@@ -88,6 +89,7 @@ public sealed record ConflictList(
 );
 
 /// <summary>A resolved conflict between concurrent writes of one key.</summary>
+[OmitsNulls]
 public sealed record ConflictRow(
     [property: Description("For POST /v1/conflicts/{id}/resolve; absent in a strong keyspace.")] string? Id,
     string Keyspace,
@@ -97,6 +99,7 @@ public sealed record ConflictRow(
         "timestamp: the latest write won. writer: a later write whose context had seen the losers won. "
             + "failover: a forced failover lost the write."
     )]
+    [property: ClosedSet("timestamp writer failover")]
         string ResolvedBy,
     [property: Description("The dot of the write that won; absent in a strong keyspace.")] string? Winner,
     [property: Description("When it was resolved, or when the lost write was made; RFC 3339.")] string At,
@@ -108,6 +111,7 @@ public sealed record ConflictRow(
 }
 
 /// <summary>A value that lost the conflict.</summary>
+[OmitsNulls]
 public sealed record LoserRow(
     [property: Description("Absent in a strong keyspace.")] string? Dot,
     string Version,

@@ -4,6 +4,7 @@ using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Crdts;
 
@@ -31,7 +32,11 @@ public sealed record CrdtBody
 /// </summary>
 /// <param name="Bytes">The element.</param>
 [JsonConverter(typeof(CrdtElementConverter))]
+[Shapes(typeof(string), typeof(CrdtBytes))]
 public sealed record CrdtElement(byte[] Bytes);
+
+/// <summary>An element as base64url.</summary>
+internal sealed record CrdtBytes(string Value64);
 
 internal sealed class CrdtElementConverter : JsonConverter<CrdtElement>
 {

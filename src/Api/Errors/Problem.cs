@@ -1,4 +1,6 @@
 using System.ComponentModel;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Api.Errors;
 
@@ -6,6 +8,7 @@ namespace GrainDb.Api.Errors;
 /// The body of every error, RFC 9457 <c>application/problem+json</c>. Only for the OpenAPI document;
 /// <see cref="ProblemMapper"/> writes the bodies.
 /// </summary>
+[OmitsNulls(AlsoNull = nameof(CurrentVersion))]
 public sealed record Problem
 {
     [Description("/problems/{code}. A GET there explains the code.")]
@@ -24,6 +27,7 @@ public sealed record Problem
         "notApplied: the request did not take effect and never will. unknown: "
             + "it may have taken effect, or still can. applied: it took effect."
     )]
+    [ClosedSet(typeof(Outcome))]
     public required string Outcome { get; init; }
 
     [Description("Whether the same request can succeed later.")]
@@ -53,6 +57,7 @@ public sealed record Problem
 }
 
 /// <summary>A key in a problem document.</summary>
+[OmitsNulls]
 public sealed record ProblemKey
 {
     public required string Keyspace { get; init; }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 
 namespace GrainDb.Api.Keys;
 
@@ -9,6 +10,7 @@ public sealed record BatchBody
         "At most 1000 operations, each with exactly one of put, get and delete. "
             + "Operations on the same key run in order, others in parallel. The batch is not atomic."
     )]
+    [Required]
     public List<BatchOperation?>? Ops { get; init; }
 }
 

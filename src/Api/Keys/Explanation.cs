@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
@@ -15,6 +16,7 @@ public sealed record ServedByView(string Region, long Range, string Node, Replic
 public sealed record ReadExplanation
 {
     [Description("The requested consistency: linearizable, session, bounded or eventual.")]
+    [ClosedSet(typeof(ReadLevel))]
     public required string Level { get; init; }
 
     [Description("Whether the key exists at the snapshot.")]
@@ -66,12 +68,13 @@ public sealed record ReadExplanation
 /// <param name="Node">Its node.</param>
 /// <param name="Reply">ok, timeout or error.</param>
 /// <param name="Lsn">Last record of the range's log that it is known to store; null when not known.</param>
-public sealed record ReplicaVoteView(string Node, string Reply, ulong? Lsn);
+public sealed record ReplicaVoteView(string Node, [property: ClosedSet(typeof(ReplicaReply))] string Reply, ulong? Lsn);
 
 /// <summary>Explains how a write was carried out.</summary>
 public sealed record WriteExplanation
 {
     [Description("The requested consistency: quorum, all or regions.")]
+    [ClosedSet(typeof(WriteLevel))]
     public required string Level { get; init; }
 
     [Description("The new version, which is its commit timestamp.")]

@@ -1,11 +1,15 @@
 using System.ComponentModel;
 using System.Text.Json;
+using GrainDb.Api.Errors;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Api.Keys;
 
 // Only for the OpenAPI document. The API writes these answers member by member.
 
 /// <summary>One page of a scan.</summary>
+[OmitsNulls]
 public sealed record ScanPage(
     IReadOnlyList<ScanRow> Items,
     [property: Description("Send it as ?cursor= with the same query for the next page; absent on the last page.")]
@@ -17,6 +21,7 @@ public sealed record ScanPage(
 /// One row. It has the key as key or key64, or as both if it is text that a URL path cannot contain. Without keysOnly
 /// it has the value as value, json or value64. It has no version if the scanning transaction wrote it itself.
 /// </summary>
+[OmitsNulls]
 public sealed record ScanRow(
     string? Key,
     string? Key64,
@@ -24,7 +29,7 @@ public sealed record ScanRow(
     [property: Description("The value, if its content type is JSON and it is valid JSON.")] JsonElement? Json,
     [property: Description("The value as base64url, if it is not UTF-8.")] string? Value64,
     string? Version,
-    string ContentType
+    [property: Description("Absent with keysOnly.")] string? ContentType
 )
 {
     [Description("When it expires, RFC 3339; absent for never.")]
@@ -35,6 +40,7 @@ public sealed record ScanRow(
 }
 
 /// <summary>The retained versions of a key, newest first.</summary>
+[OmitsNulls]
 public sealed record KeyHistory(IReadOnlyList<HistoryRow> Versions, string GcThreshold)
 {
     [Description("Send it as ?cursor= for older versions; absent on the last page.")]
@@ -42,6 +48,7 @@ public sealed record KeyHistory(IReadOnlyList<HistoryRow> Versions, string GcThr
 }
 
 /// <summary>One version; without value and content type when it is a deletion.</summary>
+[OmitsNulls]
 public sealed record HistoryRow(
     string Version,
     [property: Description("When it was committed, RFC 3339.")] string Time,
@@ -61,6 +68,7 @@ public sealed record HistoryRow(
 }
 
 /// <summary>The API key that wrote a version.</summary>
+[OmitsNulls]
 public sealed record VersionWriter(string Id)
 {
     [Description("Absent if the key is revoked. A caller with scopes gets only its own name.")]
@@ -76,6 +84,7 @@ public sealed record Siblings(
 );
 
 /// <summary>One of several concurrent values.</summary>
+[OmitsNulls]
 public sealed record SiblingRow(
     string? Value,
     JsonElement? Json,
@@ -95,6 +104,7 @@ public sealed record BatchResults(IReadOnlyList<BatchResultRow> Results);
 /// <summary>
 /// The result of one operation: the status that a single request would have, and its version and value, or its error.
 /// </summary>
+[OmitsNulls(AlsoNull = nameof(CurrentVersion))]
 public sealed record BatchResultRow(
     int Status,
     string? Version,
@@ -110,7 +120,7 @@ public sealed record BatchResultRow(
         IReadOnlyList<SiblingRow>? Siblings,
     [property: Description("In eventual keyspaces: the context for the next write of the key.")] string? Context,
     string? Code,
-    string? Outcome,
+    [property: ClosedSet(typeof(Outcome))] string? Outcome,
     string? Detail,
     bool? Retryable,
     string? CurrentVersion,
@@ -128,4 +138,10 @@ public sealed record BatchResultRow(
 
     [Description("Of a read: the digest of the lease with which it was put; absent for none.")]
     public string? LeaseDigest { get; init; }
+
+    [Description("With txn_conflict: the keys of the conflict.")]
+    public IReadOnlyList<ProblemKey>? Keys { get; init; }
+
+    [Description("With outcome_unknown: the transaction, if there is one.")]
+    public string? TxnId { get; init; }
 }

@@ -15,10 +15,12 @@ internal static class KeyRouteDocs
         "Time to live, 1s to 3650d: the key expires this long after its commit. In a strong keyspace also keep: "
         + "it expires when the value that it replaces does. Absent for never.";
     public const string ExpiresAtText = "When the key expires, RFC 3339; absent for never.";
-    public const string ContentTypeText = "Stored and returned with the value; at most 255 bytes.";
 
     private const string KeyText =
         "The key in percent-encoded UTF-8: everything after the keyspace, including slashes and dots. 1 to 4096 bytes.";
+
+    /// <summary>Any JSON, or any bytes.</summary>
+    public static readonly ContentDoc[] StoredValue = [ContentDoc.Json(typeof(object)), new("*/*")];
 
     public static readonly ErrorCode[] ReadErrors =
     [
@@ -111,6 +113,20 @@ internal static class KeyRouteDocs
     /// <summary>Marks the summary of a route with <c>key64</c>, because summaries must differ.</summary>
     public static string Summary(string what, bool inPath) => inPath ? what : $"{what} (key64)";
 
+    /// <summary>Offers no range of media types, because a generated client would send it as its Content-Type.</summary>
+    public static IEndpointConventionBuilder WithValueBody(this IEndpointConventionBuilder builder) =>
+        builder
+            .WithHeader(
+                "Content-Type",
+                "Stored and returned with the value; at most 255 bytes. A range such as */* counts as none."
+            )
+            .WithBody(
+                "The value: any bytes, with one of these media types or any other.",
+                ContentDoc.Json(typeof(object)),
+                new ContentDoc("text/plain", typeof(string)),
+                new ContentDoc(MediaType.Default)
+            );
+
     public static IEndpointConventionBuilder WithBounds(this IEndpointConventionBuilder builder) =>
         builder
             .WithQuery("prefix", "Only keys that begin with this text.")
@@ -132,7 +148,6 @@ internal static class KeyRouteDocs
     public static IEndpointConventionBuilder WithScan(this IEndpointConventionBuilder builder) =>
         builder
             .WithPath("keyspace", "Name of the keyspace.")
-            .WithQuery(KeyRequest.Key64Parameter, "Read this key instead of scanning: base64url. Padding is optional.")
             .WithBounds()
             .WithQuery(
                 "limit",
@@ -147,8 +162,13 @@ internal static class KeyRouteDocs
                 "The cursor of the previous page. The rest of the query must be the same, except for limit."
             )
             .WithHeader("Accept", "application/x-ndjson: one item per line, the cursor in GrainDb-Cursor.")
-            .WithAnswer(StatusCodes.Status200OK, "A page, or the value of key64.", typeof(ScanPage))
-            .WithAnswer(StatusCodes.Status200OK, "One row per line.", typeof(ScanRow), ScanAnswers.NdJson)
+            .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(ScanPage))
+            .WithVariant(
+                $"Accept: {ScanAnswers.NdJson}",
+                "One row per line.",
+                new ContentDoc(ScanAnswers.NdJson, typeof(ScanRow))
+            )
+            .WithVariant(KeyRequest.Key64Parameter, "The value of that key.", StoredValue)
             .WithResponseHeader(KeyHeaders.Cursor, "With ndjson: the cursor for the next page.");
 
     public static IEndpointConventionBuilder WithReadConditions(this IEndpointConventionBuilder builder) =>

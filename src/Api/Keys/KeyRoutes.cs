@@ -14,6 +14,7 @@ internal static class KeyRoutes
 {
     private const string Root = "/v1/kv";
     private const string Tag = "Keys";
+    private const string Explained = $"{KeyRequest.ExplainParameter}=true";
 
     public static void MapKeys(
         this IEndpointRouteBuilder routes,
@@ -55,7 +56,11 @@ internal static class KeyRoutes
                     + "With consistency all, it waits for all replicas until the time limit. On "
                     + "eventual keyspaces it waits for as many replicas as the consistency says."
             )
-            .WithQuery(KeyRequest.ExplainParameter, "Return the reply of each replica.", JsonSchemaType.Boolean)
+            .WithQuery(
+                KeyRequest.ExplainParameter,
+                "Return the reply of each replica, as a WriteExplanation or an EventualWriteExplanation.",
+                JsonSchemaType.Boolean
+            )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithQuery(LeasedPuts.Parameter, LeasedPuts.Text)
             .WithHeader(
@@ -63,20 +68,16 @@ internal static class KeyRoutes
                 "On eventual keyspaces: when the value expires, RFC 3339, as a read gave it. Overrides ttl."
             )
             .WithWriteParameters()
-            .WithHeader("Content-Type", KeyRouteDocs.ContentTypeText)
-            .WithRawBody("The value, any bytes.")
-            .WithAnswer(
-                StatusCodes.Status201Created,
-                "The key did not exist before. The answer has a body only with explain=true.",
-                typeof(WriteExplanation)
-            )
-            .WithAnswer(
-                StatusCodes.Status200OK,
-                "The key existed before. The answer has a body only with explain=true; "
-                    + "on eventual keyspaces it is an EventualWriteExplanation.",
-                typeof(WriteExplanation)
+            .WithValueBody()
+            .WithAnswer(StatusCodes.Status201Created, "The key did not exist before. No body, unless explain=true.")
+            .WithAnswer(StatusCodes.Status200OK, "The key existed before. No body, unless explain=true.")
+            .WithVariant(
+                Explained,
+                "How the write was carried out, in a strong or an eventual keyspace.",
+                ContentDoc.Json(typeof(WriteExplanation), typeof(EventualWriteExplanation))
             )
             .WithResponseHeader("ETag", "The new version in quotes.")
+            .WithResponseHeader(KeyHeaders.LeaseDigest, "The digest of the key's lease; absent for none.")
             .WithWriteHeaders()
             .WithErrors([.. KeyRouteDocs.WriteErrors, ErrorCode.LeaseEnded, ErrorCode.TransactionConflict]);
 
@@ -109,17 +110,18 @@ internal static class KeyRoutes
             .WithGetParameters()
             .WithQuery(
                 KeyRequest.ExplainParameter,
-                "Return an explanation of how the read was served, instead of the value.",
+                "Return how the read was served instead of the value: a ReadExplanation or an EventualReadExplanation.",
                 JsonSchemaType.Boolean
-            )
-            .WithRawAnswer(
-                StatusCodes.Status200OK,
-                "The stored bytes with their content type. Headers keep browsers from running them (nosniff, sandbox)."
             )
             .WithAnswer(
                 StatusCodes.Status200OK,
-                "With explain=true: the explanation; on eventual keyspaces an EventualReadExplanation.",
-                typeof(ReadExplanation)
+                "The stored bytes with their content type. Headers keep browsers from running them (nosniff, sandbox).",
+                KeyRouteDocs.StoredValue
+            )
+            .WithVariant(
+                Explained,
+                "How the read was served, in a strong or an eventual keyspace.",
+                ContentDoc.Json(typeof(ReadExplanation), typeof(EventualReadExplanation))
             )
             .WithAnswer(
                 StatusCodes.Status300MultipleChoices,
@@ -150,14 +152,10 @@ internal static class KeyRoutes
             .WithSummary("Scan a keyspace")
             .WithDescription(
                 "Returns a page of keys. All pages of a scan have the same snapshot. "
-                    + "With key64 it reads only that key, like the route with the key in the path."
+                    + "With ?key64=, a key as base64url, the request is no scan: "
+                    + "it has the parameters and answers of getKey."
             )
             .WithScan()
-            .WithQuery(
-                KeyRequest.ExplainParameter,
-                "With key64: return an explanation of how the read was served.",
-                JsonSchemaType.Boolean
-            )
             .WithQuery(KeysApi.AsOfParameter, "A timestamp (16 hex digits) or an RFC 3339 time.")
             .WithReadParameters()
             .WithReadHeaders()

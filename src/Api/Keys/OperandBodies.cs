@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 
 namespace GrainDb.Api.Keys;
@@ -6,6 +7,7 @@ namespace GrainDb.Api.Keys;
 /// <summary>The key of an operation in a JSON body: exactly one of key and key64.</summary>
 public abstract record KeyOperand
 {
+    [Required]
     public string? Keyspace { get; init; }
 
     [Description("The key as text.")]

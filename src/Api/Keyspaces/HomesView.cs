@@ -1,3 +1,4 @@
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Api.Keyspaces;
@@ -5,7 +6,7 @@ namespace GrainDb.Api.Keyspaces;
 /// <summary>The regions of a strong keyspace, in the form in which a request gives them.</summary>
 internal sealed record HomesView(
     string Home,
-    string Survive,
+    [property: ClosedSet(typeof(Survival))] string Survive,
     IReadOnlyList<string> Readers,
     IReadOnlyList<HomesView.Rule> Rules
 )
@@ -23,5 +24,10 @@ internal sealed record HomesView(
 
     private static string NameOf(Survival survive) => survive == Survival.Region ? "region" : "node";
 
-    internal sealed record Rule(string Prefix, string Home, string Survive, IReadOnlyList<string> Readers);
+    internal sealed record Rule(
+        string Prefix,
+        string Home,
+        [property: ClosedSet(typeof(Survival))] string Survive,
+        IReadOnlyList<string> Readers
+    );
 }

@@ -1,5 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Keyspaces;
 
@@ -9,13 +12,17 @@ namespace GrainDb.Api.Keyspaces;
 /// </summary>
 public sealed record KeyspaceBody
 {
+    internal const string Conflicts = "siblings lww crdt:counter crdt:orset crdt:lwwmap crdt:register";
+
     [Description("strong (default): linearizable keys and transactions. eventual: any replica accepts writes.")]
+    [ClosedSet(typeof(KeyspaceFamily))]
     public string? Family { get; init; }
 
     [Description(
         "range (default of strong keyspaces): scans return keys in order. "
             + "hash (always in eventual keyspaces): even load; scans return keys in the order of their hashes."
     )]
+    [ClosedSet(typeof(KeyspacePartitioning))]
     public string? Partitioning { get; init; }
 
     [Description(
@@ -37,6 +44,7 @@ public sealed record KeyspaceBody
         "Isolation of transactions that name none: snapshot (default) or serializable. "
             + "A transaction over several keyspaces takes the strictest. Can be changed later."
     )]
+    [ClosedSet(typeof(IsolationLevel))]
     public string? DefaultIsolation { get; init; }
 
     [Description(
@@ -49,6 +57,7 @@ public sealed record KeyspaceBody
         "How an eventual keyspace resolves concurrent writes: "
             + "siblings (default), lww, crdt:counter, crdt:orset, crdt:lwwmap or crdt:register."
     )]
+    [ClosedSet(Conflicts)]
     public string? Conflict { get; init; }
 
     [Description(
@@ -61,6 +70,7 @@ public sealed record KeyspaceBody
             + "\"rules\":[{\"prefix\":\"us/\",\"home\":\"us\"}]}; required where the database has several regions. "
             + "Eventual: [\"eu\",\"us\"], each with replicationFactor replicas. Can be changed later."
     )]
+    [Shapes(typeof(HomesBody), typeof(string[]))]
     public JsonElement Regions { get; init; }
 
     [Description("Not supported in this version.")]

@@ -47,6 +47,7 @@ internal static class KeyspaceRoutes
             .WithJsonBody(typeof(KeyspaceBody), required: false)
             .WithIdempotency()
             .WithErrors(ErrorCode.IdempotencyAnswerDropped)
+            .WithResponseHeader("Location", "With 201: the keyspace.")
             .WithAnswer(StatusCodes.Status201Created, "Created.", typeof(KeyspaceView))
             .WithAnswer(
                 StatusCodes.Status200OK,

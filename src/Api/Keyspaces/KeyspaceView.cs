@@ -3,14 +3,15 @@ using System.Text.Json.Serialization;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Keyspaces;
 
 /// <summary>One keyspace.</summary>
 public sealed record KeyspaceView(
     string Name,
-    string Family,
-    string Partitioning,
+    [property: ClosedSet(typeof(KeyspaceFamily))] string Family,
+    [property: ClosedSet(typeof(KeyspacePartitioning))] string Partitioning,
     [property: Description("Ranges at its creation. /v1/ranges has the present ones.")] int Partitions,
     int ReplicationFactor,
     [property: Description("How long old versions stay readable; null for an eventual keyspace, which keeps none.")]
@@ -18,10 +19,12 @@ public sealed record KeyspaceView(
     [property: Description(
         "Isolation of transactions that name none; null for an eventual keyspace, which has no transactions."
     )]
+    [property: ClosedSet(typeof(IsolationLevel))]
         string? DefaultIsolation,
     [property: Description(
         "How concurrent writes are resolved; null for a strong keyspace, where they never conflict."
     )]
+    [property: ClosedSet(KeyspaceBody.Conflicts)]
         string? Conflict,
     [property: Description("Whether hints count toward the level of a write; null for a strong keyspace.")]
         bool? Sloppy,
@@ -35,6 +38,7 @@ public sealed record KeyspaceView(
             + "Missing if the keyspace stays in the region in which it was created."
     )]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [Shapes(typeof(HomesView), typeof(string[]))]
     public object? Regions { get; init; }
 
     [Description("Only in the answer to a change of regions: the id of the operation that moves the data.")]

@@ -10,6 +10,7 @@ namespace GrainDb.Api.Keyspaces;
 /// <summary>A single key in JSON: a string, or <c>{"key64": …}</c> if it is not UTF-8.</summary>
 /// <param name="Bytes">The key.</param>
 [JsonConverter(typeof(SplitKeyConverter))]
+[Shapes(typeof(string), typeof(SplitKeyObject))]
 public sealed record SplitKey(byte[] Bytes);
 
 internal sealed class SplitKeyConverter : JsonConverter<SplitKey>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Api.Leases;
@@ -7,6 +8,7 @@ namespace GrainDb.Api.Leases;
 public sealed record LeaseBody
 {
     [Description("How long the lease lives after each renewal: 2s to 1h.")]
+    [Required]
     public string? Ttl { get; init; }
 
     [Description("With key or key64: the lease gets the home of this key, and survives all that the key survives.")]

@@ -22,7 +22,9 @@ internal sealed class DocumentTransformer : IOpenApiDocumentTransformer
             Description =
                 "A distributed, multi-version key-value database. Values are raw bytes with a Content-Type; everything "
                 + "else is JSON. Versions are commit timestamps of 16 hex digits. Every GET route also supports HEAD. "
-                + "Every error is an RFC 9457 problem document. Its outcome says whether the request took effect.",
+                + "Every error is an RFC 9457 problem document. Its outcome says whether the request took effect. "
+                + "An operation's x-variants are bodies that replace the usual one if the request asks for them. "
+                + "The schema of a stream is that of one line, or of the data of one event.",
         };
         document.Servers = [];
         document.AddComponent<IOpenApiSecurityScheme>(

@@ -1,6 +1,7 @@
 using GrainDb.Api.Access;
 using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.HttpResults;
@@ -14,7 +15,13 @@ namespace GrainDb.Api.OpenApi;
 /// <param name="Outcome">Whether the request took effect, unless the problem document says otherwise.</param>
 /// <param name="Title">Title.</param>
 /// <param name="Explanation">What a caller should do.</param>
-public sealed record ProblemDescription(string Code, int Status, string Outcome, string Title, string Explanation);
+public sealed record ProblemDescription(
+    string Code,
+    int Status,
+    [property: ClosedSet(typeof(Outcome))] string Outcome,
+    string Title,
+    string Explanation
+);
 
 /// <summary><c>GET /problems/{code}</c>.</summary>
 internal static class ProblemsApi

@@ -13,12 +13,21 @@ internal sealed record ParameterDoc(
 
 internal sealed record ResponseHeaderDoc(string Name, string Description);
 
+/// <summary>A body in one media type.</summary>
+/// <param name="MediaType">Its media type, or a range of them.</param>
+/// <param name="Shapes">The types that it can have; none for any bytes. In a stream: those of a line or event.</param>
+internal sealed record ContentDoc(string MediaType, params Type[] Shapes)
+{
+    public static ContentDoc Json(params Type[] shapes) => new("application/json", shapes);
+}
+
 /// <summary>An answer other than an error.</summary>
-internal sealed record ResponseDoc(int Status, string Description, Type? Body, string[] MediaTypes);
+internal sealed record ResponseDoc(int Status, string Description, ContentDoc[] Content);
 
-internal sealed record RawBodyDoc(string Description);
+/// <summary>One of the <see cref="AnswerVariants"/>.</summary>
+internal sealed record VariantDoc(string Condition, string Description, ContentDoc[] Content);
 
-internal sealed record JsonBodyDoc(Type Type, bool Required);
+internal sealed record BodyDoc(string? Description, bool Required, ContentDoc[] Content);
 
 /// <summary>The error codes of a route besides those that every route has.</summary>
 internal sealed record ErrorsDoc(ErrorCode[] Codes);
@@ -54,31 +63,34 @@ internal static class RouteDocs
     public static TBuilder WithResponseHeader<TBuilder>(this TBuilder builder, string name, string description)
         where TBuilder : IEndpointConventionBuilder => builder.WithMetadata(new ResponseHeaderDoc(name, description));
 
-    public static TBuilder WithAnswer<TBuilder>(this TBuilder builder, int status, string description)
-        where TBuilder : IEndpointConventionBuilder =>
-        builder.WithMetadata(new ResponseDoc(status, description, Body: null, []));
-
     public static TBuilder WithAnswer<TBuilder>(
         this TBuilder builder,
         int status,
         string description,
-        Type body,
-        params string[] mediaTypes
+        params ContentDoc[] content
     )
         where TBuilder : IEndpointConventionBuilder =>
-        builder.WithMetadata(
-            new ResponseDoc(status, description, body, mediaTypes.Length == 0 ? ["application/json"] : mediaTypes)
-        );
+        builder.WithMetadata(new ResponseDoc(status, description, content));
 
-    public static TBuilder WithRawAnswer<TBuilder>(this TBuilder builder, int status, string description)
+    public static TBuilder WithAnswer<TBuilder>(this TBuilder builder, int status, string description, Type body)
+        where TBuilder : IEndpointConventionBuilder => builder.WithAnswer(status, description, ContentDoc.Json(body));
+
+    public static TBuilder WithVariant<TBuilder>(
+        this TBuilder builder,
+        string condition,
+        string description,
+        params ContentDoc[] content
+    )
         where TBuilder : IEndpointConventionBuilder =>
-        builder.WithMetadata(new ResponseDoc(status, description, Body: null, ["*/*"]));
+        builder.WithMetadata(new VariantDoc(condition, description, content));
 
-    public static TBuilder WithRawBody<TBuilder>(this TBuilder builder, string description)
-        where TBuilder : IEndpointConventionBuilder => builder.WithMetadata(new RawBodyDoc(description));
+    public static TBuilder WithBody<TBuilder>(this TBuilder builder, string description, params ContentDoc[] content)
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithMetadata(new BodyDoc(description, Required: true, content));
 
     public static TBuilder WithJsonBody<TBuilder>(this TBuilder builder, Type type, bool required)
-        where TBuilder : IEndpointConventionBuilder => builder.WithMetadata(new JsonBodyDoc(type, required));
+        where TBuilder : IEndpointConventionBuilder =>
+        builder.WithMetadata(new BodyDoc(Description: null, required, [ContentDoc.Json(type)]));
 
     public static TBuilder WithErrors<TBuilder>(this TBuilder builder, params ErrorCode[] codes)
         where TBuilder : IEndpointConventionBuilder =>

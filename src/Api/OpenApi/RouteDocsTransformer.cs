@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 using GrainDb.Api.Errors;
 using GrainDb.Interfaces.Errors;
 using Microsoft.AspNetCore.OpenApi;
@@ -7,10 +8,9 @@ using Microsoft.OpenApi;
 namespace GrainDb.Api.OpenApi;
 
 /// <summary>Writes the metadata of <see cref="RouteDocs"/> into the OpenAPI document.</summary>
-internal sealed class RouteDocsTransformer : IOpenApiOperationTransformer
+/// <param name="writers">The serializer contexts that write answers with options of their own.</param>
+internal sealed class RouteDocsTransformer(params JsonSerializerContext[] writers) : IOpenApiOperationTransformer
 {
-    private const string ProblemSchema = "Problem";
-
     // Every route can refuse a malformed request or its API key, and can fail unexpectedly.
     private static readonly ErrorCode[] EveryRoute =
     [
@@ -28,59 +28,39 @@ internal sealed class RouteDocsTransformer : IOpenApiOperationTransformer
     )
     {
         var metadata = context.Description.ActionDescriptor.EndpointMetadata;
-        if (!metadata.OfType<ResponseDoc>().Any())
+        var schemas = new BodySchemas(context, writers, cancellationToken);
+        var problem = await ContentOfAsync([new(ProblemMapper.ContentType, typeof(Problem))], schemas);
+        if (metadata.OfType<ResponseDoc>().Any())
+        {
+            operation.Parameters = [.. metadata.OfType<ParameterDoc>().Select(ParameterOf)];
+            if (metadata.OfType<BodyDoc>().FirstOrDefault() is { } body)
+                operation.RequestBody = new OpenApiRequestBody
+                {
+                    Description = body.Description,
+                    Required = body.Required,
+                    Content = await ContentOfAsync(body.Content, schemas),
+                };
+            operation.Responses = await AnswersOfAsync(metadata, schemas);
+            AddErrors(operation.Responses, metadata.OfType<ErrorsDoc>().SelectMany(doc => doc.Codes), problem);
+            await AddVariantsAsync(operation, metadata.OfType<VariantDoc>(), schemas);
+        }
+        else
         {
             // The host mapped this route. The framework documents it from its signature, but its errors are our problem
             // documents.
-            await ReplaceProblemsAsync(operation, context, cancellationToken);
-            return;
+            operation.Responses ??= [];
+            foreach (var response in operation.Responses.Values.OfType<OpenApiResponse>())
+            {
+                if (response.Content?.ContainsKey(ProblemMapper.ContentType) == true)
+                    response.Content = problem;
+            }
         }
 
-        operation.Parameters = [.. metadata.OfType<ParameterDoc>().Select(ParameterOf)];
-        await SetBodyAsync(operation, context, metadata, cancellationToken);
-
-        var responses = new OpenApiResponses();
-        var headers = metadata.OfType<ResponseHeaderDoc>().ToList();
-        foreach (var doc in metadata.OfType<ResponseDoc>())
-            Add(responses, StatusKey(doc.Status), await ResponseOfAsync(doc, headers, context, cancellationToken));
-        await AddErrorsAsync(
-            responses,
-            metadata.OfType<ErrorsDoc>().SelectMany(doc => doc.Codes),
-            context,
-            cancellationToken
-        );
-        operation.Responses = responses;
-    }
-
-    private static async Task ReplaceProblemsAsync(
-        OpenApiOperation operation,
-        OpenApiOperationTransformerContext context,
-        CancellationToken cancellationToken
-    )
-    {
-        foreach (var response in operation.Responses?.Values.OfType<OpenApiResponse>() ?? [])
+        operation.Responses["default"] = new OpenApiResponse
         {
-            if (response.Content?.ContainsKey(ProblemMapper.ContentType) == true)
-                response.Content[ProblemMapper.ContentType] = await JsonAsync(
-                    typeof(Problem),
-                    context,
-                    cancellationToken,
-                    ProblemSchema
-                );
-        }
-    }
-
-    /// <summary>Merges answers of the same status: the second adds media types to the first.</summary>
-    private static void Add(OpenApiResponses responses, string status, OpenApiResponse response)
-    {
-        if (!responses.TryGetValue(status, out var there) || there.Content is null)
-        {
-            responses[status] = response;
-            return;
-        }
-
-        foreach (var (mediaType, content) in response.Content ?? new Dictionary<string, OpenApiMediaType>())
-            there.Content[mediaType] = content;
+            Description = "Another error, such as headers that are too large.",
+            Content = problem,
+        };
     }
 
     private static OpenApiParameter ParameterOf(ParameterDoc doc) =>
@@ -93,72 +73,30 @@ internal sealed class RouteDocsTransformer : IOpenApiOperationTransformer
             Schema = new OpenApiSchema { Type = doc.Type },
         };
 
-    private static async Task SetBodyAsync(
-        OpenApiOperation operation,
-        OpenApiOperationTransformerContext context,
-        IList<object> metadata,
-        CancellationToken cancellationToken
-    )
+    private static async Task<OpenApiResponses> AnswersOfAsync(IList<object> metadata, BodySchemas schemas)
     {
-        if (metadata.OfType<RawBodyDoc>().FirstOrDefault() is { } raw)
+        var responses = new OpenApiResponses();
+        foreach (var doc in metadata.OfType<ResponseDoc>())
         {
-            operation.RequestBody = new OpenApiRequestBody
+            var response = new OpenApiResponse
             {
-                Description = raw.Description,
-                Required = true,
-                Content = new Dictionary<string, OpenApiMediaType> { ["*/*"] = Bytes() },
+                Description = doc.Description,
+                Content = doc.Content is [] ? null : await ContentOfAsync(doc.Content, schemas),
             };
+            foreach (var header in metadata.OfType<ResponseHeaderDoc>())
+                AddHeader(response, header.Name, header.Description, JsonSchemaType.String);
+            responses.Add(StatusKey(doc.Status), response);
         }
-        else if (metadata.OfType<JsonBodyDoc>().FirstOrDefault() is { } json)
-        {
-            operation.RequestBody = new OpenApiRequestBody
-            {
-                Required = json.Required,
-                Content = new Dictionary<string, OpenApiMediaType>
-                {
-                    ["application/json"] = await JsonAsync(json.Type, context, cancellationToken),
-                },
-            };
-        }
+
+        return responses;
     }
 
-    private static async Task<OpenApiResponse> ResponseOfAsync(
-        ResponseDoc doc,
-        List<ResponseHeaderDoc> headers,
-        OpenApiOperationTransformerContext context,
-        CancellationToken cancellationToken
-    )
-    {
-        var response = new OpenApiResponse { Description = doc.Description };
-        foreach (var header in headers)
-        {
-            response.Headers ??= new Dictionary<string, IOpenApiHeader>();
-            response.Headers[header.Name] = new OpenApiHeader
-            {
-                Description = header.Description,
-                Schema = new OpenApiSchema { Type = JsonSchemaType.String },
-            };
-        }
-
-        foreach (var mediaType in doc.MediaTypes)
-        {
-            response.Content ??= new Dictionary<string, OpenApiMediaType>();
-            response.Content[mediaType] = doc.Body is null
-                ? Bytes()
-                : await JsonAsync(doc.Body, context, cancellationToken);
-        }
-
-        return response;
-    }
-
-    private static async Task AddErrorsAsync(
+    private static void AddErrors(
         OpenApiResponses responses,
         IEnumerable<ErrorCode> codes,
-        OpenApiOperationTransformerContext context,
-        CancellationToken cancellationToken
+        Dictionary<string, OpenApiMediaType> problem
     )
     {
-        var problem = await JsonAsync(typeof(Problem), context, cancellationToken, ProblemSchema);
         var byStatus = codes
             .Concat(EveryRoute)
             .Distinct()
@@ -170,42 +108,56 @@ internal sealed class RouteDocsTransformer : IOpenApiOperationTransformer
             var response = new OpenApiResponse
             {
                 Description = string.Join("; ", group.Select(row => $"{row.Name}: {row.Title}")),
-                Content = new Dictionary<string, OpenApiMediaType> { [ProblemMapper.ContentType] = problem },
+                Content = problem,
             };
             if (group.Any(row => Failure.NotApplied(row.Code, "").Retryable))
-            {
-                response.Headers = new Dictionary<string, IOpenApiHeader>
-                {
-                    ["Retry-After"] = new OpenApiHeader
-                    {
-                        Description = "Seconds to wait.",
-                        Schema = new OpenApiSchema { Type = JsonSchemaType.Integer },
-                    },
-                };
-            }
-
+                AddHeader(response, "Retry-After", "Seconds to wait.", JsonSchemaType.Integer);
             responses[StatusKey(group.Key)] = response;
         }
     }
 
-    private static async Task<OpenApiMediaType> JsonAsync(
-        Type type,
-        OpenApiOperationTransformerContext context,
-        CancellationToken cancellationToken,
-        string? name = null
+    private static async Task AddVariantsAsync(
+        OpenApiOperation operation,
+        IEnumerable<VariantDoc> docs,
+        BodySchemas schemas
     )
     {
-        var schema = await context.GetOrCreateSchemaAsync(type, parameterDescription: null, cancellationToken);
-        var id = name ?? type.Name;
-        context.Document!.AddComponent(id, schema);
-        return new OpenApiMediaType { Schema = new OpenApiSchemaReference(id, context.Document) };
+        var variants = new Dictionary<string, OpenApiResponse>(StringComparer.Ordinal);
+        foreach (var doc in docs)
+            variants[doc.Condition] = new OpenApiResponse
+            {
+                Description = doc.Description,
+                Content = await ContentOfAsync(doc.Content, schemas),
+            };
+        if (variants.Count > 0)
+            operation.AddExtension(AnswerVariants.Name, new AnswerVariants(variants));
     }
 
-    private static OpenApiMediaType Bytes() =>
-        new()
+    private static void AddHeader(OpenApiResponse response, string name, string description, JsonSchemaType type)
+    {
+        response.Headers ??= new Dictionary<string, IOpenApiHeader>(StringComparer.Ordinal);
+        response.Headers[name] = new OpenApiHeader
         {
-            Schema = new OpenApiSchema { Type = JsonSchemaType.String, Format = "binary" },
+            Description = description,
+            Schema = new OpenApiSchema { Type = type },
         };
+    }
+
+    private static async Task<Dictionary<string, OpenApiMediaType>> ContentOfAsync(
+        ContentDoc[] docs,
+        BodySchemas schemas
+    )
+    {
+        var content = new Dictionary<string, OpenApiMediaType>(StringComparer.Ordinal);
+        foreach (var doc in docs)
+            content[doc.MediaType] = new OpenApiMediaType
+            {
+                Schema = doc.Shapes is []
+                    ? new OpenApiSchema { Type = JsonSchemaType.String, Format = "binary" }
+                    : await schemas.AnyOfAsync(doc.Shapes),
+            };
+        return content;
+    }
 
     private static string StatusKey(int status) => status.ToString(CultureInfo.InvariantCulture);
 }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
@@ -21,11 +22,14 @@ public sealed record OrderBody
     public string? Region { get; init; }
 
     [Description("The customer, 1 to 256 characters.")]
+    [Required]
     public string? Customer { get; init; }
 
     [Description("1 to 100 lines.")]
+    [Required]
     public List<OrderLineBody?>? Lines { get; init; }
 
+    [Required]
     public OrderPaymentBody? Payment { get; init; }
 }
 
@@ -33,9 +37,11 @@ public sealed record OrderBody
 public sealed record OrderLineBody
 {
     [Description("The article, as in /v1/inventory/{sku}.")]
+    [Required]
     public string? Sku { get; init; }
 
     [Description("Number of pieces, 1 to 1000000.")]
+    [Required]
     public long? Quantity { get; init; }
 }
 
@@ -43,6 +49,7 @@ public sealed record OrderLineBody
 public sealed record OrderPaymentBody
 {
     [Description("The account, as in /v1/payments/accounts/{id}.")]
+    [Required]
     public string? Account { get; init; }
 }
 

@@ -28,7 +28,10 @@ public sealed record AccountView(
 }
 
 /// <summary>A shipment.</summary>
-public sealed record ShipmentView(string OrderId, [property: Description("created or cancelled.")] string Status)
+public sealed record ShipmentView(
+    string OrderId,
+    [property: Description("created or cancelled.")] [property: ClosedSet("created cancelled")] string Status
+)
 {
     internal static ShipmentView Of(Shipment shipment) => new(shipment.Order, shipment.Status);
 }
@@ -36,7 +39,7 @@ public sealed record ShipmentView(string OrderId, [property: Description("create
 /// <summary>An order in a list.</summary>
 public sealed record OrderItem(
     string Id,
-    [property: Description(OrderStatus.Description)] string Status,
+    [property: Description(OrderStatus.Description), ClosedSet(OrderStatus.Words)] string Status,
     [property:
         Description("The current step; absent before the first and at the end."),
         JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
@@ -75,7 +78,7 @@ public sealed record OrderPage(
 /// <summary>An order.</summary>
 public sealed record OrderView(
     string Id,
-    [property: Description(OrderStatus.Description)] string Status,
+    [property: Description(OrderStatus.Description), ClosedSet(OrderStatus.Words)] string Status,
     [property:
         Description("Its total price, with two decimal places; absent until its articles are reserved."),
         JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)
@@ -138,6 +141,7 @@ public sealed record OrderView(
 /// <summary>Converts the status of a saga to the status of its order.</summary>
 internal static class OrderStatus
 {
+    public const string Words = "pending compensating stuck completed compensated closedManually";
     public const string Description =
         "pending: in progress; compensating: being undone; stuck: needs an operator; ended: "
         + "completed, compensated or closedManually.";

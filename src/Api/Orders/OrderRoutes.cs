@@ -132,6 +132,7 @@ internal static class OrderRoutes
             .WithJsonBody(body, required: true)
             .WithIdempotency()
             .WithErrors(ErrorCode.IdempotencyAnswerDropped)
+            .WithResponseHeader("Location", "With 201: what was created.")
             .WithAnswer(StatusCodes.Status201Created, "Created.", view)
             .WithAnswer(StatusCodes.Status200OK, "Replaced.", view)
             .WithErrors([.. Calls, .. Bodies]);

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Orders;
@@ -9,9 +10,12 @@ namespace GrainDb.Api.Orders;
 public sealed record ArticleBody
 {
     [Description("Pieces in stock, 0 to 1000000000000.")]
+    [Required]
     public long? Available { get; init; }
 
     [Description("Price of one piece: a decimal number with at most two decimal places, as a string or a number.")]
+    [Shapes(typeof(string), typeof(double))]
+    [Required]
     public JsonElement Price { get; init; }
 
     /// <summary>Checks the body and returns the article.</summary>
@@ -31,6 +35,8 @@ public sealed record ArticleBody
 public sealed record AccountBody
 {
     [Description("The balance: a decimal number with at most two decimal places, as a string or a number.")]
+    [Shapes(typeof(string), typeof(double))]
+    [Required]
     public JsonElement Balance { get; init; }
 
     /// <summary>Checks the body and returns the account.</summary>

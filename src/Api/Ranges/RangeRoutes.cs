@@ -41,6 +41,7 @@ internal static class RangeRoutes
             .WithSummary("Write a range's checkpoint")
             .WithDescription("Returns when the checkpoint is written.")
             .WithPath("id", "Its number.")
+            .WithResponseHeader("Location", "Where to see the result.")
             .WithAnswer(StatusCodes.Status202Accepted, "The checkpoint is written.", typeof(RangeCheckpointed))
             .WithErrors(ErrorCode.RangeNotFound, ErrorCode.OutcomeUnknown, ErrorCode.Corruption);
         group
@@ -52,6 +53,7 @@ internal static class RangeRoutes
                     + "The database also does this regularly by itself."
             )
             .WithPath("id", "Its number.")
+            .WithResponseHeader("Location", "Where to see the result.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The comparison is scheduled. The partition's replicas show when they last agreed.",
@@ -68,6 +70,7 @@ internal static class RangeRoutes
             )
             .WithPath("id", "Its number.")
             .WithJsonBody(typeof(SplitBody), required: false)
+            .WithResponseHeader("Location", "Where to see the result.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The range is split. Its parts may move to other nodes afterwards.",
@@ -91,6 +94,7 @@ internal static class RangeRoutes
             )
             .WithPath("id", "Its number.")
             .WithJsonBody(typeof(TransferLeaderBody), required: true)
+            .WithResponseHeader("Location", "Where to see the result.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The move has begun, or the node leads already. The range shows its leader.",

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -68,6 +69,7 @@ public sealed record RangeView
     public required string Keyspace { get; init; }
 
     [Description("strong or eventual. An eventual partition has no leader, epoch, GC threshold or configuration.")]
+    [ClosedSet(typeof(KeyspaceFamily))]
     public required string Family { get; init; }
 
     [Description(

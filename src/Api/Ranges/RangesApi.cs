@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
@@ -20,6 +21,7 @@ public sealed record RangeCheckpointed(long Range);
 public sealed record TransferLeaderBody
 {
     [Description("The node that should lead: a live node with a replica of the range.")]
+    [Required]
     public string? Node { get; init; }
 
     /// <summary>Checks the body and returns the node's name.</summary>

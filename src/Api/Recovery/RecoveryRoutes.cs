@@ -28,6 +28,7 @@ internal static class RecoveryRoutes
             )
             .WithJsonBody(typeof(RecoveryBody), required: true)
             .WithAnswer(StatusCodes.Status200OK, "The preview. Nothing was done.", typeof(RecoveryPreviewView))
+            .WithResponseHeader("Location", "With 202: the operation.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The operation; GET its Location for progress.",

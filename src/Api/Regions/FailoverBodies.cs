@@ -1,5 +1,7 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
+using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Regions;
 
@@ -10,9 +12,12 @@ internal sealed record FailoverBody
         "planned: both regions answer, and no write is lost. forced: "
             + "the ranges go on from their readers, and the last writes are lost. Required."
     )]
+    [Required]
+    [ClosedSet("planned forced")]
     public string? Mode { get; init; }
 
     [Description("The new home. Required.")]
+    [Required]
     public string? To { get; init; }
 
     [Description("One keyspace to fail over. All by default.")]

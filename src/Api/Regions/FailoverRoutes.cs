@@ -32,6 +32,7 @@ internal static class FailoverRoutes
                 "The preview of a forced failover. Nothing was done.",
                 typeof(FailoverPreviewView)
             )
+            .WithResponseHeader("Location", "With 202: the operation.")
             .WithAnswer(
                 StatusCodes.Status202Accepted,
                 "The operation; GET its Location for progress.",

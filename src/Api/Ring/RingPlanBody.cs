@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Ring;
 
@@ -80,8 +81,10 @@ public sealed record RingPlanBody
 /// <summary>A node to add.</summary>
 public sealed record PlannedNodeBody
 {
+    [Required]
     public string? Name { get; init; }
 
+    [Required]
     public string? Region { get; init; } = RingLimits.DefaultRegion;
 
     [Description("1 by default.")]

@@ -1,5 +1,7 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
+using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Sagas;
 
@@ -19,6 +21,7 @@ public sealed record SagaStartBody
     public string? Region { get; init; }
 
     [Description("Name of the definition.")]
+    [Required]
     public string? Definition { get; init; }
 
     [Description("Version of the definition; the newest by default. The saga keeps it to its end.")]
@@ -41,12 +44,25 @@ public sealed record SagaActionBody
     public JsonElement? Output { get; init; }
 }
 
+/// <summary>A SagaActionBody that needs its reason.</summary>
+internal sealed record SagaReasonBody(
+    [property: Description("Why you do this, at most 1000 characters.")] string Reason
+)
+{
+    [Description("Who does this; replaces the header GrainDb-Actor.")]
+    public string? Actor { get; init; }
+
+    [Description("For skip: the output of the step, any JSON of at most 64 KiB.")]
+    public JsonElement? Output { get; init; }
+}
+
 // Only for the OpenAPI document. The saga store parses definitions, so that it can list all errors of one.
 
 /// <summary>A definition of a saga: steps forward, compensations backward.</summary>
 public sealed record SagaDefinitionBody
 {
     [Description("1 to 50, in order: compensatable ones, then at most one pivot, then retriable ones.")]
+    [Required]
     public IReadOnlyList<SagaStepBody> Steps { get; init; } = [];
 
     [Description(
@@ -60,18 +76,22 @@ public sealed record SagaDefinitionBody
 public sealed record SagaStepBody
 {
     [Description("Unique in the definition.")]
+    [Required]
     public string? Name { get; init; }
 
     [Description("The service that carries it out.")]
+    [Required]
     public string? Service { get; init; }
 
     [Description("The action that the service carries out.")]
+    [Required]
     public string? Action { get; init; }
 
     [Description("The action that undoes the step. Compensatable steps need one.")]
     public string? Compensation { get; init; }
 
     [Description("compensatable (default), pivot or retriable.")]
+    [ClosedSet(SagaWords.StepKinds)]
     public string? Kind { get; init; }
 
     [Description("Adjacent steps with the same group run in parallel.")]

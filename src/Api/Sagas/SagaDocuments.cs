@@ -15,6 +15,7 @@ public sealed record SagaRowDocument(
         "pending, running, waiting, compensating, stuckForward or stuckBackward; ended: "
             + "completed, compensated or closedManually."
     )]
+    [property: ClosedSet(SagaWords.Statuses)]
         string Status,
     [property: Description("Whether it is paused, so that it starts no other step.")] bool Paused,
     [property: Description("The current step.")]
@@ -61,6 +62,7 @@ public sealed record SagaDocument(
         "pending, running, waiting, compensating, stuckForward or stuckBackward; ended: "
             + "completed, compensated or closedManually."
     )]
+    [property: ClosedSet(SagaWords.Statuses)]
         string Status,
     [property: Description("Whether it is paused, so that it starts no other step.")] bool Paused,
     [property: Description("Whether it has passed its pivot, so that it can only go forward.")] bool PastPivot,
@@ -109,8 +111,12 @@ public sealed record SagaDocument(
 /// <summary>One step of a saga.</summary>
 public sealed record SagaStepDocument(
     string Name,
-    [property: Description("compensatable, pivot or retriable.")] string Kind,
-    [property: Description("notStarted, scheduled, completed, rejected, skipped, undoing or undone.")] string Status,
+    [property: Description("compensatable, pivot or retriable.")]
+    [property: ClosedSet(SagaWords.StepKinds)]
+        string Kind,
+    [property: Description("notStarted, scheduled, completed, rejected, skipped, undoing or undone.")]
+    [property: ClosedSet(SagaWords.StepStatuses)]
+        string Status,
     string Service,
     [property: Description("Failed attempts in the current direction, forward or undoing.")] int FailedAttempts,
     [property: Description("When the saga tries it again.")]
@@ -152,18 +158,78 @@ public sealed record SagaHistoryDocument(
 );
 
 /// <summary>One event of a saga, with further members by its name.</summary>
+[OmitsNulls]
 public sealed record SagaEventDocument(
     [property: Description("0, 1, ….")] int Sequence,
     [property: Description(
         "started, stepScheduled, attemptFailed, stepCompleted, stepRejected, undoScheduled, undoCompleted, "
             + "pivotPassed, signalReceived, cancelRequested, deadlinePassed, stuck, failedOver, operator or ended."
     )]
+    [property: ClosedSet(SagaWords.Events)]
         string Event,
     [property: Description("When it happened, by the clock of the node that recorded it.")] string At,
     string? Step
-);
+)
+{
+    [Description("Of started: the saga.")]
+    public string? Id { get; init; }
+
+    [Description("Of started: the name of its definition.")]
+    public string? Definition { get; init; }
+
+    [Description("Of started: the version of its definition.")]
+    public int? Version { get; init; }
+
+    [Description("Of started: the trace of the request.")]
+    public string? TraceParent { get; init; }
+
+    [Description("Of started: whether paths in inputs can name elements of arrays.")]
+    public bool? HasExtendedPaths { get; init; }
+
+    [Description("Of started and stepScheduled.")]
+    public JsonElement? Input { get; init; }
+
+    [Description("Of stepCompleted, undoCompleted and operator.")]
+    public JsonElement? Output { get; init; }
+
+    [Description("Of attemptFailed, stepRejected, cancelRequested, stuck and operator.")]
+    public string? Reason { get; init; }
+
+    [Description("Of attemptFailed: its number.")]
+    public int? Attempt { get; init; }
+
+    [Description("Of attemptFailed: when the next attempt is due.")]
+    public string? RetryAt { get; init; }
+
+    [Description("Of attemptFailed: true for a compensation.")]
+    public bool? IsUndo { get; init; }
+
+    [Description("Of attemptFailed: true if the attempts are used up.")]
+    public bool? IsExhausted { get; init; }
+
+    [Description("Of attemptFailed: true if the step is wrong in itself.")]
+    public bool? IsBug { get; init; }
+
+    [Description("Of signalReceived: the signal.")]
+    public string? Name { get; init; }
+
+    [Description("Of signalReceived: its body.")]
+    public JsonElement? Payload { get; init; }
+
+    [Description("Of cancelRequested and operator: who did it.")]
+    public string? Actor { get; init; }
+
+    [Description("Of operator: what was done.")]
+    [ClosedSet(SagaWords.Actions)]
+    public string? Action { get; init; }
+
+    [Description("Of ended: how the saga ended.")]
+    [ClosedSet(SagaWords.Statuses)]
+    public string? Status { get; init; }
+}
 
 /// <summary>A stored definition with all defaults, and its name, version and hash.</summary>
+[OmitsNulls]
 public sealed record SagaDefinitionDocument(
     string Name,
     int Version,
@@ -173,6 +239,7 @@ public sealed record SagaDefinitionDocument(
 );
 
 /// <summary>A page of definitions, by name and version.</summary>
+[OmitsNulls]
 public sealed record SagaDefinitionPageDocument(
     IReadOnlyList<SagaDefinitionDocument> Items,
     [property: Description("Send it as ?cursor= for the next page; absent on the last page.")] string? Cursor

@@ -190,8 +190,7 @@ internal static class SagaRoutes
                 StatusCodes.Status200OK,
                 "Server-sent events. event is the name, data is the event as in the history, "
                     + "id is its sequence number. Without events the stream sends a comment every 4 s.",
-                typeof(SagaEventDocument),
-                EventStream.MediaType
+                new ContentDoc(EventStream.MediaType, typeof(SagaEventDocument))
             )
             .WithAnswer(StatusCodes.Status204NoContent, "The saga has ended, and no event follows the given one.")
             .WithErrors([.. Reads, ErrorCode.SagaNotFound]);
@@ -309,7 +308,7 @@ internal static class SagaRoutes
             .Needs(kind == SagaCommandKind.Cancel ? Permission.Writer : Permission.Operator)
             .WithSummary(summary)
             .WithDescription(description)
-            .WithJsonBody(typeof(SagaActionBody), required: needsReason)
+            .WithJsonBody(needsReason ? typeof(SagaReasonBody) : typeof(SagaActionBody), required: needsReason)
             .Acted();
 
     private static void MapStepAction(
@@ -334,7 +333,7 @@ internal static class SagaRoutes
             .WithSummary(summary)
             .WithDescription(description)
             .WithPath(SagaRequest.StepParameter, "Name of the step.")
-            .WithJsonBody(typeof(SagaActionBody), required: true)
+            .WithJsonBody(typeof(SagaReasonBody), required: true)
             .Acted();
 
     private static IEndpointConventionBuilder Map(

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Api.Topology;
@@ -7,6 +8,7 @@ namespace GrainDb.Api.Topology;
 public sealed record NodeBody
 {
     [Description("Relative capacity, above 0 and at most 1000. Ranges and leaders follow it.")]
+    [Required]
     public double? Weight { get; init; }
 }
 
@@ -14,6 +16,7 @@ public sealed record NodeBody
 public sealed record BalancerBody
 {
     [Description("Whether ranges are spread by weight by themselves. Drains and repairs always are.")]
+    [Required]
     public bool? Enabled { get; init; }
 }
 

@@ -25,6 +25,7 @@ internal static class TopologyRoutes
             .WithSummary("Change a node's weight")
             .WithPath("name", "Its stable name.")
             .WithJsonBody(typeof(NodeBody), required: true)
+            .WithResponseHeader("Location", "The operation.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.RequestTooLarge, ErrorCode.UnsupportedMediaType);
         group
@@ -33,6 +34,7 @@ internal static class TopologyRoutes
             .WithSummary("Drain a node")
             .WithDescription("Its ranges move to other nodes. It stays up and takes no new ones.")
             .WithPath("name", "Its stable name.")
+            .WithResponseHeader("Location", "The operation.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.WouldLoseReplicas);
         group
@@ -41,6 +43,7 @@ internal static class TopologyRoutes
             .WithSummary("Activate a node")
             .WithDescription("A node that was drained takes its share again.")
             .WithPath("name", "Its stable name.")
+            .WithResponseHeader("Location", "The operation.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound);
         group
@@ -51,6 +54,7 @@ internal static class TopologyRoutes
                 "It is drained. When the operation is done, its process can be stopped for good, and its name is free."
             )
             .WithPath("name", "Its stable name.")
+            .WithResponseHeader("Location", "The operation.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.WouldLoseReplicas);
         group
@@ -59,6 +63,7 @@ internal static class TopologyRoutes
             .WithSummary("Carry out a plan")
             .WithDescription("Exactly as it was made, or not at all.")
             .WithPath("id", "The plan's id.")
+            .WithResponseHeader("Location", "The operation.")
             .WithAnswer(StatusCodes.Status202Accepted, Begun, typeof(OperationView))
             .WithErrors(ErrorCode.PlanNotFound, ErrorCode.PlanOutdated, ErrorCode.WouldLoseReplicas);
         group

@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using System.Text.Json;
 using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Transactions;
 
@@ -11,6 +13,7 @@ public sealed record TransactBody
         "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces. "
             + "Under both, checks and increments still hold at the commit."
     )]
+    [ClosedSet(typeof(IsolationLevel))]
     public string? Isolation { get; init; }
 
     [Description(

@@ -1,12 +1,14 @@
 using System.ComponentModel;
 using System.Text.Json;
 using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Transactions;
 
 // Only for the OpenAPI document. TransactAnswers writes this answer member by member.
 
 /// <summary>The answer of a one-request transaction.</summary>
+[OmitsNulls]
 public sealed record TransactResults(
     bool Committed,
     [property: Description(
@@ -24,6 +26,7 @@ public sealed record TransactResults(
 }
 
 /// <summary>A check that did not hold.</summary>
+[OmitsNulls]
 public sealed record FailedCheck(
     [property: Description("Its place among the checks, from 0.")] int Index,
     string Keyspace,
@@ -34,17 +37,26 @@ public sealed record FailedCheck(
     string? Value,
     JsonElement? Json,
     string? Value64
-);
+)
+{
+    [Description("The lower bound of the check.")]
+    public long? AtLeast { get; init; }
+
+    [Description("The upper bound of the check.")]
+    public long? AtMost { get; init; }
+}
 
 /// <summary>
 /// The result of one read or write. A read of a key has found, and for an existing key also version, contentType and
 /// its value. A read of a prefix has items. A write has version, and an increment also its new value.
 /// </summary>
+[OmitsNulls]
 public sealed record TransactResultRow(
     bool? Found,
     string? Version,
     string? ContentType,
     [property: Description("Of a read: the value, if it is UTF-8. Of an increment: the new value, a number.")]
+    [property: Shapes(typeof(string), typeof(long))]
         JsonElement? Value,
     JsonElement? Json,
     string? Value64,

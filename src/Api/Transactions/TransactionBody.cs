@@ -1,4 +1,6 @@
 using System.ComponentModel;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Transactions;
 
@@ -9,6 +11,7 @@ public sealed record TransactionBody
         "snapshot or serializable; by default the strictest defaultIsolation of the transaction's keyspaces, "
             + "determined at its commit."
     )]
+    [ClosedSet(typeof(IsolationLevel))]
     public string? Isolation { get; init; }
 
     [Description("Whether the transaction only reads. It then never conflicts. false by default.")]

@@ -152,10 +152,11 @@ internal static class TransactionRoutes
             .WithSummary("Read a key in a transaction")
             .WithDescription("Reads a key at the transaction's snapshot, or the transaction's own write.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
-            .WithRawAnswer(
+            .WithAnswer(
                 StatusCodes.Status200OK,
                 "The bytes with their content type. Headers keep browsers from running them (nosniff, sandbox). "
-                    + "The transaction's own writes have no ETag."
+                    + "The transaction's own writes have no ETag.",
+                KeyRouteDocs.StoredValue
             )
             .WithReadConditions()
             .WithSnapshotHeaders()
@@ -170,7 +171,8 @@ internal static class TransactionRoutes
             .WithSummary("Scan in a transaction")
             .WithDescription(
                 "Scans a keyspace at the transaction's snapshot, with its own writes. "
-                    + "With key64 it reads only that key."
+                    + "With ?key64=, a key as base64url, the request is no scan: "
+                    + "it has the parameters and answers of getTransactionKey."
             )
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
             .WithScan()
@@ -191,8 +193,7 @@ internal static class TransactionRoutes
             )
             .WithQuery(KeyWrites.TimeToLiveParameter, KeyRouteDocs.TimeToLiveText)
             .WithWriteConditions()
-            .WithHeader("Content-Type", KeyRouteDocs.ContentTypeText)
-            .WithRawBody("The value, any bytes.")
+            .WithValueBody()
             .WithAnswer(StatusCodes.Status204NoContent, "The write is accepted. It has no version before the commit.")
             .WithErrors([.. KeyRouteDocs.WriteErrors, .. Open]);
 

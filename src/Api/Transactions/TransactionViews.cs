@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Api.Transactions;
@@ -27,6 +28,7 @@ public sealed record OpenTransaction(
 public sealed record TransactionState(
     string Id,
     [property: Description("active, preparing, committed, aborted or unknown. After unknown, ask again later.")]
+    [property: ClosedSet(typeof(TransactionStatus))]
         string Status,
     [property:
         Description("If committed: the version of every key written; otherwise absent."),

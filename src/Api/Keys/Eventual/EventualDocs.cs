@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Api.OpenApi;
+using GrainDb.Api.Requests;
 using Microsoft.AspNetCore.Builder;
 
 namespace GrainDb.Api.Keys.Eventual;
@@ -8,7 +9,11 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <param name="Type">counter, orset, lwwmap or register.</param>
 /// <param name="Value">Of a counter a number, of a set a list, of a map an object, of a register its value.</param>
 /// <param name="Context">The context for your next write of the key.</param>
-public sealed record CrdtView(string Type, JsonElement Value, string Context);
+public sealed record CrdtView(
+    [property: ClosedSet("counter orset lwwmap register")] string Type,
+    JsonElement Value,
+    string Context
+);
 
 /// <summary>Documentation that the routes of eventual keyspaces share.</summary>
 internal static class EventualDocs

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Eventual;
 
 namespace GrainDb.Api.Keys.Eventual;
@@ -8,7 +9,12 @@ namespace GrainDb.Api.Keys.Eventual;
 /// <param name="Range">The partition.</param>
 /// <param name="Node">The node.</param>
 /// <param name="Role">Always <c>coordinator</c>.</param>
-public sealed record CoordinatorView(string Region, long Range, string Node, string Role);
+public sealed record CoordinatorView(
+    string Region,
+    long Range,
+    string Node,
+    [property: ClosedSet("coordinator")] string Role
+);
 
 /// <summary>One replica's part in a request of an eventual keyspace.</summary>
 public sealed record EventualVoteView
@@ -20,6 +26,7 @@ public sealed record EventualVoteView
             + "or did not answer in time; error: it answered with an error; hinted: it did not store the write, "
             + "and another node keeps a hint for it; needsRepair: it answered, but does not count until it is repaired."
     )]
+    [ClosedSet(typeof(EventualReply))]
     public required string Reply { get; init; }
 
     [Description(
