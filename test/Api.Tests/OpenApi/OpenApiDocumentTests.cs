@@ -12,7 +12,7 @@ namespace GrainDb.Api.Tests.OpenApi;
 
 /// <summary>
 /// The committed <c>docs/openapi.json</c> is what the code generates. After a change of the API, write it anew with
-/// <c>GRAINDB_WRITE_OPENAPI=1 dotnet test --project test/Api.Tests</c> and review the difference.
+/// <c>GRAINDB_WRITE_OPENAPI=1</c> and review the difference. Run only this class then: the others read the file.
 /// </summary>
 public sealed class OpenApiDocumentTests : IAsyncLifetime
 {

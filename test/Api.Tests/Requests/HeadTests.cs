@@ -21,7 +21,7 @@ public sealed class HeadTests : IAsyncLifetime
         using var put = await _server.SendAsync(HttpMethod.Put, "/v1/kv/default/a", request =>
             request.Content = new StringContent("v")
         );
-        _server.Sagas.Publish("""{"event":"started"}""");
+        _server.Sagas.Publish("""{"event":"started","at":"2026-01-01T00:00:00+00:00"}""");
     }
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();

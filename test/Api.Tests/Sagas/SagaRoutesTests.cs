@@ -155,7 +155,7 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [Fact]
     public async Task A_stream_of_events_waits_for_a_leader()
     {
-        _server.Sagas.Publish("""{"event":"started"}""");
+        _server.Sagas.Publish("""{"event":"started","at":"2026-01-01T00:00:00+00:00"}""");
         _server.Sagas.NextFailure = Failure.NotApplied(ErrorCode.Unavailable, "nobody leads");
 
         await using var reader = await EventReader.OpenAsync(_server, "/v1/sagas/s-1/events");
@@ -169,7 +169,7 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     public async Task A_node_that_stops_answers_whoever_waits_with_what_there_is(string path, string member)
     {
         _server.Sagas.IsEndless = true;
-        _server.Sagas.Publish("""{"event":"started"}""");
+        _server.Sagas.Publish("""{"event":"started","at":"2026-01-01T00:00:00+00:00"}""");
         var waiting = _server.GetJsonAsync(path);
         await _server.Sagas.Waited.Task.WaitAsync(TestContext.Current.CancellationToken);
 
@@ -320,8 +320,8 @@ public sealed class SagaRoutesTests : IAsyncLifetime
     [Fact]
     public async Task The_stream_gives_each_event_once_from_the_last_one_seen_and_ends_with_the_saga()
     {
-        _server.Sagas.Publish("""{"event":"started"}""");
-        _server.Sagas.Publish("""{"event":"stepScheduled","step":"one"}""");
+        _server.Sagas.Publish("""{"event":"started","at":"2026-01-01T00:00:00+00:00"}""");
+        _server.Sagas.Publish("""{"event":"stepScheduled","at":"2026-01-01T00:00:00+00:00","step":"one"}""");
         await using var reader = await EventReader.OpenAsync(_server, "/v1/sagas/s-1/events", request =>
             request.Headers.Add("Last-Event-ID", "0")
         );
@@ -332,7 +332,7 @@ public sealed class SagaRoutesTests : IAsyncLifetime
             (second.Id, second.Event, second.Data.GetProperty("step").GetString())
         );
 
-        _server.Sagas.Publish("""{"event":"ended","status":"completed"}""");
+        _server.Sagas.Publish("""{"event":"ended","at":"2026-01-01T00:00:00+00:00","status":"completed"}""");
         var last = await reader.NextAsync();
         Assert.Equal(("2", "ended"), (last.Id, last.Event));
         Assert.Empty(await reader.ReadCommentsToEndAsync());

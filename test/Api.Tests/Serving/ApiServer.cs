@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Api.Tests.Fakes;
+using GrainDb.Api.Tests.OpenApi;
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;
@@ -23,10 +24,14 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Api.Tests.Serving;
 
-/// <summary>The API on a real Kestrel on a free loopback port, over fakes.</summary>
+/// <summary>
+/// The API on a real Kestrel on a free loopback port, over fakes. When it is disposed, it fails its test if any of its
+/// answers broke the <see cref="Contract"/>.
+/// </summary>
 internal sealed class ApiServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
+    private readonly AnswerRecorder _recorder;
 
     private ApiServer(
         WebApplication app,
@@ -42,6 +47,7 @@ internal sealed class ApiServer : IAsyncDisposable
     )
     {
         _app = app;
+        _recorder = app.Services.GetRequiredService<AnswerRecorder>();
         Store = store;
         Eventual = eventual;
         Directory = directory;
@@ -55,7 +61,7 @@ internal sealed class ApiServer : IAsyncDisposable
 
         // A reader that leaves a stream closes its connection at once. By default the client reads on for 2 s, and the
         // test waits for that.
-        Client = new HttpClient(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero })
+        Client = new HttpClient(new AcceptedRequests(new SocketsHttpHandler { ResponseDrainTimeout = TimeSpan.Zero }))
         {
             BaseAddress = Address,
         };
@@ -124,8 +130,10 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IRecovery>(new FakeRecovery());
         builder.Services.AddSingleton<IRangeDamage>(new FakeDamage());
         builder.Services.AddGrainDbApi(options ?? new ApiOptions());
+        builder.Services.AddSingleton<AnswerRecorder>();
         add?.Invoke(builder);
         var app = builder.Build();
+        app.Use(app.Services.GetRequiredService<AnswerRecorder>().RecordAsync);
         app.MapGrainDbApi();
         map?.Invoke(app);
         await app.StartAsync(TestContext.Current.CancellationToken);
@@ -173,5 +181,6 @@ internal sealed class ApiServer : IAsyncDisposable
         Client.Dispose();
         await _app.StopAsync(CancellationToken.None);
         await _app.DisposeAsync();
+        Contract.AssertKept(_recorder.Answers.SelectMany(Contract.FaultsOf));
     }
 }

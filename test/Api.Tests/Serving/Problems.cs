@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Api.Errors;
+using GrainDb.Api.Tests.OpenApi;
 
 namespace GrainDb.Api.Tests.Serving;
 
@@ -14,6 +15,8 @@ internal static class Problems
     {
         Assert.True(response.Headers.ContainsKey("Content-Type"), $"status {response.Status} without a body");
         Assert.Equal("application/problem+json", response.Headers["Content-Type"]);
+        // What Kestrel itself refuses passes no middleware, so the server has no record of it.
+        Contract.AssertKept(Contract.FaultsOfProblem(response.Body));
         return AssertIs(response.Json, response.Status, code, status);
     }
 

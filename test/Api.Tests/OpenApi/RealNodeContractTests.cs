@@ -1,0 +1,247 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+
+namespace GrainDb.Api.Tests.OpenApi;
+
+/// <summary>Holds the program to the document: some routes have no fake, and fakes can differ from it.</summary>
+public sealed class RealNodeContractTests : IDisposable
+{
+    // These need several nodes, a fault or an earlier backup. The tests of their routes get answers from fakes.
+    private static readonly string[] OnlyWithFakes =
+    [
+        "activateNode",
+        "commitPlan",
+        "createJoinToken",
+        "decommissionNode",
+        "drainNode",
+        "failOver",
+        "giveUpKeys",
+        "listJoinTokens",
+        "markSagaStepUndone",
+        "recover",
+        "repairRange",
+        "resolveConflict",
+        "retrySagaStep",
+        "revokeJoinToken",
+        "skipSagaStep",
+        "transferLeader",
+        "restore",
+    ];
+
+    private readonly HttpClient _client = new(new AcceptedRequests(new SocketsHttpHandler()))
+    {
+        Timeout = Hanging.Limit,
+    };
+    private readonly List<Answer> _answers = [];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _client.Dispose();
+
+    [Fact]
+    public async Task Every_operation_answers_as_the_document_says()
+    {
+        using var directory = new TemporaryDirectory();
+        var address = $"http://127.0.0.1:{TestPorts.Take()}";
+        Directory.CreateDirectory(directory["backups"]);
+        await using var node = GrainDbProcess.Start(
+            directory.Path,
+            $"--nodes 1 --http {address} --data data --backups backups --auth keys --probes open".Split(' ')
+        );
+        await node.AnswersAsync($"{address}/health/ready", HttpStatusCode.OK, Token);
+        // The key's file is complete once this line is printed.
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        while (!node.Output.Contains("graindb ready", StringComparison.Ordinal))
+            await node.AnswersAsync($"{address}/health/ready", HttpStatusCode.OK, limit.Token);
+        _client.BaseAddress = new Uri(address);
+        _client.DefaultRequestHeaders.Authorization = new(
+            "Bearer",
+            (await File.ReadAllTextAsync(directory["data/admin.key"], Token)).Trim()
+        );
+
+        await SendAsync("GET /health/may-stop");
+        await UseKeysAsync();
+        await UseEventualKeysAsync();
+        await UseTransactionsAsync();
+        await UseLeasesAsync();
+        await UseSagasAsync();
+        await OperateAsync();
+        foreach (
+            var list in Unasked()
+                .Where(operation =>
+                    operation.Method == "GET" && !operation.Path.Contains('{', StringComparison.Ordinal)
+                )
+        )
+            await SendAsync($"GET {list.Path}");
+
+        Contract.AssertKept(_answers.SelectMany(Contract.FaultsOf));
+        Assert.Empty(Unasked().Select(operation => operation.Id));
+    }
+
+    private List<Contract.Operation> Unasked() =>
+        [
+            .. Contract.Operations.ExceptBy(
+                [.. OnlyWithFakes, .. _answers.Select(answer => Contract.Find(answer.Method, answer.Target)?.Id)],
+                operation => operation.Id,
+                StringComparer.Ordinal
+            ),
+        ];
+
+    private async Task UseKeysAsync()
+    {
+        await SendAsync("PUT /v1/keyspaces/s", """{"splitKeys":["m",{"key64":"_w"}],"regions":{"home":"local"}}""");
+        var start = await SendAsync("GET /v1/kv/s", member: "readTimestamp");
+        foreach (var key in new[] { "s/a?", "s?key64=_w&" })
+        {
+            await SendAsync($"PUT /v1/kv/{key}ttl=1h", "[1]");
+            await SendAsync($"DELETE /v1/kv/{key}consistency=all");
+            await SendAsync($"PUT /v1/kv/{key}explain=true", "null");
+            await SendAsync($"HEAD /v1/kv/{key}consistency=eventual");
+            await SendAsync($"GET /v1/kv/{key}consistency=eventual");
+            await SendAsync($"GET /v1/kv/{key}explain=true");
+            await SendAsync($"GET /v1/history/{key}limit=2");
+        }
+
+        await SendAsync("GET /v1/kv/s?limit=1&keysOnly=true");
+        await SendAsync("GET /v1/count/s");
+        await SendAsync($"GET /v1/watch/s?from={start}&wait=30s");
+        await SendAsync("POST /v1/batch", """{"ops":[{"get":{"keyspace":"s","key":"a"}}]}""");
+        await SendAsync("POST /v1/delete/s?prefix=a");
+        using var bundle = BundleText.Post("GET /v1/kv/s/a\n");
+        await SendAsync(bundle);
+    }
+
+    private async Task UseEventualKeysAsync()
+    {
+        await SendAsync("PUT /v1/keyspaces/e", """{"family":"eventual","partitions":1,"regions":["local"]}""");
+        await SendAsync("PUT /v1/kv/e/a", "1");
+        await SendAsync("PUT /v1/kv/e/a?explain=true", "2");
+        await SendAsync("GET /v1/kv/e/a");
+        await SendAsync("GET /v1/kv/e/a?explain=true");
+        await SendAsync("GET /v1/conflicts?keyspace=e");
+        await SendAsync("PUT /v1/keyspaces/c", """{"family":"eventual","partitions":1,"conflict":"crdt:orset"}""");
+        foreach (var key in new[] { "c/a", "c?key64=_w" })
+        {
+            await SendAsync($"POST /v1/crdt/{key}", """{"add":["a",{"value64":"_w"}]}""");
+            await SendAsync($"GET /v1/crdt/{key}");
+        }
+
+        await SendAsync("DELETE /v1/keyspaces/c?confirm=c");
+    }
+
+    private async Task UseTransactionsAsync()
+    {
+        await SendAsync("POST /v1/transact", """{"writes":[{"increment":{"keyspace":"s","key":"n"}}]}""");
+        await SendAsync("POST /v1/transact", """{"checks":[{"keyspace":"s","key":"n","atLeast":2}]}""");
+        foreach (var (key, end) in new[] { ("s/a", "commit"), ("s?key64=_w", "rollback") })
+        {
+            var transaction = $"/v1/txn/{await SendAsync("POST /v1/txn", member: "id")}";
+            await SendAsync($"PUT {transaction}/kv/{key}", "1");
+            await SendAsync($"GET {transaction}/kv/{key}");
+            await SendAsync($"GET {transaction}/kv/s");
+            await SendAsync($"DELETE {transaction}/kv/{key}");
+            await SendAsync($"POST {transaction}/keepalive");
+            await SendAsync($"POST {transaction}/{end}");
+            await SendAsync($"GET {transaction}");
+        }
+    }
+
+    private async Task UseLeasesAsync()
+    {
+        var lease = await SendAsync("POST /v1/leases", """{"ttl":"1h"}""", "id");
+        await SendAsync($"PUT /v1/kv/s/leased?lease={lease}", "1");
+        await SendAsync($"PUT /v1/kv/s?key64=_g&lease={lease}", "1");
+        await SendAsync("GET /v1/kv/s/leased");
+        await SendAsync("GET /v1/kv/s");
+        await SendAsync($"POST /v1/leases/{lease}/renew");
+        await SendAsync($"GET /v1/leases/{lease}");
+        var digest = (await SendAsync("GET /v1/admin/leases", member: "leases"))[0].GetProperty("digest");
+        await SendAsync($"GET /v1/admin/leases/{digest}");
+        await SendAsync($"DELETE /v1/admin/leases/{digest}");
+        await SendAsync($"DELETE /v1/leases/{lease}");
+    }
+
+    private async Task UseSagasAsync()
+    {
+        await SendAsync("PUT /v1/inventory/a", """{"available":5,"price":1.5}""");
+        await SendAsync("PUT /v1/payments/accounts/a", """{"balance":"9.00"}""");
+        await SendAsync(
+            "POST /v1/orders",
+            """{"id":"o","customer":"A","lines":[{"sku":"a","quantity":1}],"payment":{"account":"a"}}"""
+        );
+        await SendAsync("GET /v1/sagas/o/events");
+        foreach (var path in new[] { "orders/o", "inventory/a", "payments/accounts/a", "shipments/o" })
+            await SendAsync($"GET /v1/{path}");
+
+        await SendAsync(
+            "PUT /v1/saga-definitions/d/1",
+            """{"steps":[{"name":"a","service":"payment","action":"charge","compensation":"refund","waitFor":"go"}]}"""
+        );
+        await SendAsync("GET /v1/saga-definitions/d/1");
+        foreach (var end in new[] { "cancel", "close" })
+        {
+            var saga = $"/v1/sagas/{await SendAsync("POST /v1/sagas", """{"definition":"d"}""", "id")}";
+            foreach (var action in new[] { "pause", "resume", "signals/other", end })
+                await SendAsync($"POST {saga}/{action}", """{"reason":"to see the answer"}""");
+            await SendAsync($"GET {saga}");
+            await SendAsync($"GET {saga}/history");
+        }
+    }
+
+    private async Task OperateAsync()
+    {
+        var key = await SendAsync(
+            "POST /v1/admin/keys",
+            """{"name":"a","role":"reader","keyspaces":[{"name":"s"}]}""",
+            "id"
+        );
+        await SendAsync("GET /v1/admin/keys");
+        await SendAsync($"DELETE /v1/admin/keys/{key}");
+        await SendAsync("PATCH /v1/keyspaces/s", """{"retention":"2h"}""");
+        await SendAsync("POST /v1/keyspaces/s/plan", """{"regions":{"home":"local"}}""");
+        await SendAsync("POST /v1/ring/plan", """{"add":[{"name":"node2","region":"local"}]}""");
+        await SendAsync("PATCH /v1/admin/balancer", """{"enabled":true}""");
+        var operation = await SendAsync("PATCH /v1/nodes/node1", """{"weight":2}""", "id");
+        var range = await SendAsync("GET /v1/ring/locate?keyspace=s&key=a", member: "range");
+        await SendAsync($"POST /v1/ranges/{range}/checkpoint");
+        await SendAsync("POST /v1/admin/checkpoint");
+        await SendAsync("POST /v1/admin/gc");
+        await SendAsync($"POST /v1/ranges/{range}/split", """{"at":"f"}""");
+        var job = await SendAsync("POST /v1/admin/backups", "{}", "id");
+        await SendAsync($"GET /v1/admin/backups/jobs/{job}");
+        await SendAsync($"DELETE /v1/admin/backups/jobs/{job}");
+        await SendAsync($"GET /v1/operations/{operation}");
+        await SendAsync($"DELETE /v1/operations/{operation}");
+        await SendAsync("GET /v1/ring/distribution?keys=100");
+        await SendAsync("GET /problems/unavailable");
+        foreach (var path in new[] { "keyspaces/s", "keyspaces/s/layout", "nodes/node1", $"ranges/{range}" })
+            await SendAsync($"GET /v1/{path}");
+    }
+
+    /// <summary>Sends a request that must succeed, and returns a member of its answer if one is named.</summary>
+    private async Task<JsonElement> SendAsync(string line, string? json = null, string? member = null)
+    {
+        var parts = line.Split(' ');
+        using var request = new HttpRequestMessage(new HttpMethod(parts[0]), parts[1]);
+        if (json is not null)
+            request.Content = new StringContent(json, Encoding.UTF8, "application/json");
+        var body = await SendAsync(request);
+        return member is null ? default : JsonElement.Parse(body).GetProperty(member);
+    }
+
+    private async Task<byte[]> SendAsync(HttpRequestMessage request)
+    {
+        using var response = await _client.SendAsync(request, Token);
+        var body = await response.Content.ReadAsByteArrayAsync(Token);
+        var (target, status) = (request.RequestUri!.PathAndQuery, (int)response.StatusCode);
+        Assert.True(status < 400, $"{request.Method} {target}: {Encoding.UTF8.GetString(body)}");
+        _answers.Add(
+            new(request.Method.Method, target, status, response.Content.Headers.ContentType?.MediaType, body)
+            {
+                HeaderNames = [.. response.Headers.Select(header => header.Key)],
+            }
+        );
+        return body;
+    }
+}
