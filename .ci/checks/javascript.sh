@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# javascript.sh [--write]: the console and its tests are as Prettier formats them, and ESLint finds nothing in them.
+# javascript.sh [--write]: JavaScript and TypeScript are as Prettier formats them, and ESLint finds nothing in them.
 # With --write, Prettier formats them first. Exit code 77: Node.js is missing, or the two cannot be installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -27,5 +27,7 @@ cp test/Console/{package.json,eslint.config.js} "$scratch"
 ln -s "$tools/node_modules" "$scratch"
 
 "$scratch/node_modules/.bin/prettier" --config test/Console/.prettierrc.json --log-level warn "$mode" \
-    '{src/Api,test}/Console/**/*.{js,css}' || { echo "to format: .ci/checks/javascript.sh --write"; exit 1; }
-"$scratch/node_modules/.bin/eslint" --config "$scratch/eslint.config.js" --max-warnings 0 src/Api/Console test/Console
+    '{src/Api,test}/Console/**/*.{js,css}' 'test/TypeScript/*.ts' ||
+    { echo "to format: .ci/checks/javascript.sh --write"; exit 1; }
+"$scratch/node_modules/.bin/eslint" --config "$scratch/eslint.config.js" --max-warnings 0 \
+    src/Api/Console test/Console test/TypeScript

@@ -1,5 +1,6 @@
 // Paths are relative to the repository, where .ci/checks/javascript.sh runs ESLint.
 import js from '@eslint/js';
+import parser from '@typescript-eslint/parser';
 import globals from 'globals';
 
 const parsesMarkup = ['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(property => ({
@@ -20,4 +21,5 @@ export default [
     },
     { files: ['src/**/*.js'], languageOptions: { globals: globals.browser } },
     { files: ['test/**/*.js'], languageOptions: { globals: globals.node } },
+    { files: ['test/**/*.ts'], languageOptions: { parser, globals: globals.node } },
 ];
