@@ -107,14 +107,14 @@ internal static class Founding
             // A crash may have come before the new group had its region, or after the former one had lost its files.
             region ??= RegionOf(new(former)) ?? RegionOf(cluster);
             if (!Directory.Exists(former))
-                Directory.Move(cluster.Path, former);
+                FilesInUse.Repeat(() => Directory.Move(cluster.Path, former));
             else if (Directory.Exists(cluster.Path))
-                Directory.Delete(cluster.Path, recursive: true);
+                FilesInUse.Repeat(() => Directory.Delete(cluster.Path, recursive: true));
         }
 
         Migrate(data, node, TextWriter.Null, time, region);
         Describe(data, output);
-        Directory.Delete(former, recursive: true);
+        FilesInUse.Repeat(() => Directory.Delete(former, recursive: true));
         return true;
     }
 
@@ -177,7 +177,7 @@ internal static class Founding
         {
             var path = Path.Combine(data, name);
             if (File.Exists(path) && File.ReadAllText(path).Trim() is var text && (text.Length == 0 || matches(text)))
-                File.Delete(path);
+                FilesInUse.Repeat(() => File.Delete(path));
         }
     }
 
@@ -191,7 +191,7 @@ internal static class Founding
             if (!File.Exists(path))
                 continue;
             var aside = SecretFile.AsideOf(path);
-            File.Move(path, aside);
+            FilesInUse.Repeat(() => File.Move(path, aside));
             output.WriteLine($"The earlier {path} is now {aside}.");
         }
     }

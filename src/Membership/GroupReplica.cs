@@ -116,8 +116,8 @@ internal sealed class GroupReplica(
             if (Directory.Exists(directory.ReplicaPath))
             {
                 if (Directory.Exists(aside))
-                    Directory.Delete(aside, recursive: true);
-                Directory.Move(directory.ReplicaPath, aside);
+                    FilesInUse.Repeat(() => Directory.Delete(aside, recursive: true));
+                FilesInUse.Repeat(() => Directory.Move(directory.ReplicaPath, aside));
             }
 
             MembershipLog.Damaged(logger, aside, damage);

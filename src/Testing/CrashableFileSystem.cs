@@ -61,6 +61,8 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
 
     public void Delete(string path) => Inner(path).Delete(path);
 
+    bool IWalFileSystem.TryDelete(string path) => Inner(path).TryDelete(path);
+
     public void Link(string from, string to) => Inner(to).Link(from, to);
 
     public void Rename(string from, string to) => Inner(from).Rename(from, to);

@@ -270,7 +270,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
         foreach (var node in _nodes)
             node.Http.Dispose();
         if (_plan.IsTemporary)
-            Directory.Delete(_plan.DataDirectory, recursive: true);
+            FilesInUse.TryRepeat(() => Directory.Delete(_plan.DataDirectory, recursive: true));
     }
 
     /// <summary>Starts a node without waiting until it serves.</summary>

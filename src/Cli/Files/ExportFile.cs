@@ -1,3 +1,5 @@
+using GrainDb.Engine.Wal;
+
 namespace GrainDb.Cli.Files;
 
 /// <summary>
@@ -40,7 +42,7 @@ internal sealed class ExportFile : IDisposable
         Stream.Flush(flushToDisk: _partial is not null);
         Stream.Dispose();
         if (_partial is not null)
-            File.Move(_partial, _path, overwrite: true);
+            FilesInUse.Repeat(() => File.Move(_partial, _path, overwrite: true));
         _isComplete = true;
     }
 
@@ -53,7 +55,7 @@ internal sealed class ExportFile : IDisposable
         finally
         {
             if (_partial is not null)
-                File.Delete(_partial);
+                FilesInUse.TryRepeat(() => File.Delete(_partial));
             else if (!_isComplete && new FileInfo(_path) is { Exists: true, Length: > 0 })
                 // A plain file after all, as from mktemp: its first rows would pass for a whole export.
                 File.WriteAllBytes(_path, []);

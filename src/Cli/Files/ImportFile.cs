@@ -1,6 +1,7 @@
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
+using GrainDb.Engine.Wal;
 
 namespace GrainDb.Cli.Files;
 
@@ -32,8 +33,9 @@ internal sealed class ImportFile(Stream stream, RowLayout layout)
     /// </summary>
     public static async Task<Stream> SpoolAsync(Stream pipe, CancellationToken cancellationToken)
     {
-        var file = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
-        File.Delete(file.Name);
+        var path = Path.GetTempFileName();
+        var file = FilesInUse.Repeat(() => new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete));
+        FilesInUse.Repeat(() => File.Delete(path));
         try
         {
             await pipe.CopyToAsync(file, cancellationToken);

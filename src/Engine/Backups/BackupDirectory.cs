@@ -84,7 +84,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
     public void Discard(Guid id)
     {
         if (files.FileExists(TemporaryPathOf(id)))
-            files.Delete(TemporaryPathOf(id));
+            FilesInUse.Try(() => files.Delete(TemporaryPathOf(id))); // the next backup tries again
     }
 
     private string TemporaryPathOf(Guid id) => Path.Combine(path, $"{id:N}.partial");

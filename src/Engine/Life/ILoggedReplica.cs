@@ -14,6 +14,9 @@ public interface ILoggedReplica
     /// <summary>Whether it broke because memory ran out. Its files are sound then.</summary>
     bool IsOutOfMemory => false;
 
+    /// <summary>Whether it broke because a call on a file failed. That proves no damage.</summary>
+    internal bool HasDiskFailed => false;
+
     /// <summary>Whether the log has records that the last checkpoint lacks.</summary>
     bool HasChanges { get; }
 

@@ -5,7 +5,7 @@ namespace GrainDb.Engine.Life;
 /// <summary>
 /// The life of one replica on its node while one process runs: it is opened when somebody needs it, closed when it is
 /// idle, repaired when it breaks, and removed in the end. The node does what its life decides, one step at a time. Only
-/// <see cref="Break"/> and <see cref="RanOutOfMemory"/> may be called at any time, on any thread.
+/// <see cref="Break"/>, <see cref="DiskFailed"/> and <see cref="RanOutOfMemory"/> may be called at any time.
 /// <para>
 /// A replica is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says why that is
 /// safe. If the files of a voter are then found damaged, and a leader asks, its log is put aside, and the leader fills
@@ -24,6 +24,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     private volatile string? _brokenReason;
     private volatile string? _problem;
     private volatile Remedy _remedy;
+    private volatile bool _hasDiskFailed;
     private long? _reopenedAt;
     private long? _rebuiltAt;
 
@@ -46,6 +47,9 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     /// <summary>Why it is broken; null when it is not.</summary>
     public string? BrokenReason => _brokenReason;
+
+    /// <summary>Whether it is broken by a failed call on a file, and no opening has found damage since.</summary>
+    internal bool HasDiskFailed => _brokenReason is not null && _hasDiskFailed;
 
     /// <summary>What last kept it from being used; null when nothing did since it was opened.</summary>
     public string? Problem => _problem;
@@ -98,6 +102,9 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     public void Break(string reason, bool mayReopen = true) =>
         BreakWith(mayReopen ? Remedy.Reopen : Remedy.Inspect, LifeNews.Broken, reason);
 
+    /// <summary>A call on a file failed. The replica answers nothing until it is opened again.</summary>
+    internal void DiskFailed(string reason) => BreakWith(Remedy.Reopen, LifeNews.Broken, reason, hasDiskFailed: true);
+
     /// <summary>The replica gave up its state, and answers nothing until it is opened again.</summary>
     public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
 
@@ -110,10 +117,10 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <summary>Its files are deleted.</summary>
     public void Removed() => (_state, _brokenReason) = (LifeState.Removed, null);
 
-    private void BreakWith(Remedy remedy, LifeNews news, string reason)
+    private void BreakWith(Remedy remedy, LifeNews news, string reason, bool hasDiskFailed = false)
     {
         if (_brokenReason is null || remedy > _remedy)
-            _remedy = remedy;
+            (_remedy, _hasDiskFailed) = (remedy, hasDiskFailed);
         if (_brokenReason is not null)
             return;
         _brokenReason = reason;
@@ -142,6 +149,11 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         {
             _brokenReason = brokenBefore; // the next attempt may find nothing wrong
             Tell(LifeNews.NotOpened, exception);
+            return false;
+        }
+        catch (WalBrokenException exception) when (WalIOException.IsCause(exception))
+        {
+            DiskFailed(exception.Message);
             return false;
         }
         catch (WalCorruptionException damage) when (!votes && damage is not UnknownFormatException)

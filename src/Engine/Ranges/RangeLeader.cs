@@ -1,3 +1,4 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -326,7 +327,9 @@ public sealed partial class RangeLeader
             // If other replicas exist, they have the data that is damaged here. Only the damage of a single copy is
             // reported as corruption.
             _ => Failure.NotApplied(
-                Configuration.Voters.Length > 1 || Descriptors.IsNamedIn(broken)
+                Configuration.Voters.Length > 1
+                || WalIOException.IsCause(exception)
+                || _replica is ILoggedReplica { HasDiskFailed: true }
                     ? ErrorCode.Unavailable
                     : ErrorCode.Corruption,
                 broken

@@ -43,6 +43,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     private Lsn _lastChange;
     private bool _disposed;
     private volatile string? _failure;
+    private volatile bool _hasDiskFailed;
 
     private RangeReplica(
         RangeReplicaOptions options,
@@ -333,6 +334,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
         catch (WalBrokenException exception)
         {
+            _hasDiskFailed = WalIOException.IsCause(exception);
             _failure = exception.Reason;
             throw;
         }
@@ -477,6 +479,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             }
             catch (Exception exception)
             {
+                _hasDiskFailed = WalIOException.IsCause(exception);
                 _failure = $"the log was replaced by a snapshot whose state is unreadable: {exception.Message}";
                 throw;
             }
@@ -503,6 +506,8 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
 
     /// <summary>Why the replica can no longer be used; null if its log and hard state are sound.</summary>
     public string? BrokenReason => Log.Status == WalStatus.Broken ? Log.StatusReason : _failure;
+
+    bool ILoggedReplica.HasDiskFailed => Log.Status == WalStatus.Broken ? Log.HasDiskFailed : _hasDiskFailed;
 
     /// <summary>Records that data which was valid before has become unreadable.</summary>
     internal void MarkDamaged(string reason) => _failure ??= reason;

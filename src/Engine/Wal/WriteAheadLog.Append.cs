@@ -140,17 +140,19 @@ public sealed partial class WriteAheadLog
     private void BeginSegment(long wantedBytes, int neededBytes, LogRoom room)
     {
         var full = _active;
+        var replaces = _lastLsn.Next == full.Header.FirstLsn;
         Segment next;
         try
         {
-            next = CreateNext(wantedBytes, neededBytes, room);
+            next = replaces
+                ? ReplaceActive(wantedBytes, neededBytes, room)
+                : CreateNext(wantedBytes, neededBytes, room);
         }
         catch (Exception exception) when (exception is not DiskFullException)
         {
             throw Break("creating a segment failed", exception);
         }
 
-        var replaces = next.Header.FirstLsn == full.Header.FirstLsn;
         try
         {
             using var sealing = _file;
@@ -176,6 +178,21 @@ public sealed partial class WriteAheadLog
                 Rotations = _counters.Rotations + 1,
                 Syncs = _counters.Syncs + (replaces ? 0 : 1),
             };
+        }
+    }
+
+    /// <summary>Closes the active segment first, because Windows replaces no open file.</summary>
+    private Segment ReplaceActive(long wantedBytes, int neededBytes, LogRoom room)
+    {
+        _file.Dispose();
+        try
+        {
+            return CreateNext(wantedBytes, neededBytes, room);
+        }
+        catch (DiskFullException)
+        {
+            _file = _files.FileSystem.Open(_active.Path);
+            throw;
         }
     }
 

@@ -41,6 +41,7 @@ public sealed partial class WriteAheadLog
             throw new InvalidOperationException("another snapshot is being installed; dispose it first");
         try
         {
+            Leftovers.Reclaim(SnapshotSwitch.CheckpointIn(Directory) + WalFileNames.TemporarySuffix);
             return new(this, _files.FileSystem, header, timestamp);
         }
         catch (Exception exception)
@@ -85,7 +86,7 @@ public sealed partial class WriteAheadLog
     internal void DropAside()
     {
         if (HasAside)
-            LogDiscard.DropAside(_files.FileSystem, Directory);
+            LogDiscard.DropAside(_files);
     }
 
     /// <summary>Replaces the log with a completely written snapshot.</summary>
@@ -142,7 +143,7 @@ public sealed partial class WriteAheadLog
 
     internal void AbandonInstall()
     {
-        SnapshotSwitch.RemoveUndecided(_files.FileSystem, Directory);
+        SnapshotSwitch.RemoveUndecided(_files);
         Volatile.Write(ref _installing, 0);
     }
 

@@ -113,16 +113,29 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>
-    /// Deletes each file durably before the next one. After a crash, files deleted together may reappear in any order,
-    /// and a gap between them would look like corruption.
-    /// </summary>
+    /// <summary>Tries again to delete the files that were in use.</summary>
+    /// <exception cref="WalBrokenException">The log is broken.</exception>
+    internal void DeleteLeftovers()
+    {
+        lock (_removing)
+        {
+            ThrowIfBroken();
+            try
+            {
+                Leftovers.Retry();
+            }
+            catch (Exception exception)
+            {
+                throw Break("deleting a file failed", exception);
+            }
+        }
+    }
+
     private void RemoveDurably(string path)
     {
         try
         {
-            _files.FileSystem.Delete(path);
-            _files.FileSystem.SyncDirectory(Directory);
+            Leftovers.DeleteSegment(path);
         }
         catch (Exception exception)
         {
@@ -135,6 +148,7 @@ public sealed partial class WriteAheadLog
         var recovery = new LogRecovery(_files, _range, _incarnation);
         // Not Open: it would delete the temporary files of a checkpoint or snapshot that is being written.
         recovery.Read();
+        Leftovers.ReclaimSegments();
         _active = recovery.Segments[^1];
         _file = _files.FileSystem.Open(_active.Path);
         _markedClosed = false;

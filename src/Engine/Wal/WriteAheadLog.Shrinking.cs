@@ -91,6 +91,7 @@ public sealed partial class WriteAheadLog
     /// <exception cref="WalBrokenException">The log is broken.</exception>
     internal void Trim(long stateBytes, Lsn keepFrom, CheckpointPace? pace, CancellationToken cancellationToken)
     {
+        DeleteLeftovers();
         TruncatePrefix(keepFrom);
         if (!ShouldShrink(stateBytes, keepFrom))
             return;

@@ -169,6 +169,18 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>Whether the log is broken because memory ran out, and not because the disk failed.</summary>
     internal bool IsOutOfMemory => _isOutOfMemory;
 
+    /// <summary>Whether the log is broken because a call on a file failed, and not because of damage.</summary>
+    internal bool HasDiskFailed
+    {
+        get
+        {
+            lock (_gate)
+                return WalIOException.IsCause(_brokenBy);
+        }
+    }
+
+    internal Leftovers Leftovers => _files.Leftovers;
+
     /// <summary>Why the log is not healthy; empty if it is.</summary>
     public string StatusReason
     {

@@ -23,7 +23,7 @@ internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time)
 
     public void CreateDirectory(string path) => inner.CreateDirectory(path);
 
-    public void DeleteDirectory(string path) => inner.DeleteDirectory(path);
+    public void DeleteDirectory(string path) => DiskThreads.OfProcess.Run(() => inner.DeleteDirectory(path));
 
     public IReadOnlyList<string> ListFiles(string directory) => inner.ListFiles(directory);
 
@@ -39,11 +39,13 @@ internal sealed class MeteredFileSystem(IWalFileSystem inner, TimeProvider time)
 
     public IWalFile OpenRead(string path) => new MeteredFile(inner.OpenRead(path), time);
 
-    public void Delete(string path) => inner.Delete(path);
+    public void Delete(string path) => DiskThreads.OfProcess.Run(() => inner.Delete(path));
+
+    bool IWalFileSystem.TryDelete(string path) => inner.TryDelete(path);
 
     public void Link(string from, string to) => inner.Link(from, to);
 
-    public void Rename(string from, string to) => inner.Rename(from, to);
+    public void Rename(string from, string to) => DiskThreads.OfProcess.Run(() => inner.Rename(from, to));
 
     public long FreeBytes(string directory) => inner.FreeBytes(directory);
 

@@ -29,6 +29,8 @@ internal sealed class ReservingFileSystem(IWalFileSystem inner, DiskRoom room) :
 
     public void Delete(string path) => inner.Delete(path);
 
+    bool IWalFileSystem.TryDelete(string path) => inner.TryDelete(path);
+
     public void Link(string from, string to) => inner.Link(from, to);
 
     public void Rename(string from, string to) => inner.Rename(from, to);

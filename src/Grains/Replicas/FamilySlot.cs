@@ -1,6 +1,5 @@
 using GrainDb.Engine;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -37,7 +36,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     public Failure? Broken =>
         life.BrokenReason is not { } reason ? null
         : reason == OutOfMemory.Reason ? OutOfMemory.Refusal(range, node)
-        : Descriptors.IsNamedIn(reason)
+        : life.HasDiskFailed
             ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} opens range {range} again: {reason}")
         : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");
 
@@ -46,6 +45,8 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     {
         if (replica.IsOutOfMemory)
             life.RanOutOfMemory();
+        else if (replica.HasDiskFailed && mayReopen)
+            life.DiskFailed(reason);
         else
             life.Break(reason, mayReopen);
     }

@@ -16,7 +16,7 @@ internal static class SecretFile
     /// <summary>Replaces a file by one line.</summary>
     public static void Write(string path, string secret)
     {
-        File.Delete(path); // only a new file gets the mode, and is certainly no link
+        FilesInUse.Repeat(() => File.Delete(path)); // only a new file gets the mode, and is certainly no link
         using (var file = CreateNew(path))
             file.Write(Encoding.ASCII.GetBytes(secret + "\n"));
         using var written = new NativeFileSystem().Open(path); // FileStream does not report a failed fsync

@@ -1,5 +1,6 @@
 using GrainDb.Api.Access;
 using GrainDb.Api.Admin;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
@@ -74,14 +75,14 @@ internal sealed class AdminKeyFile(
                 key = await TryStoreAsync(pending, $"{Path.GetFileName(path)} of {node}", unless, cancellationToken);
             if (key is null)
             {
-                File.Delete(pending);
+                FilesInUse.TryRepeat(() => File.Delete(pending));
                 return false;
             }
 
             await ApiKeysApi.RecordCreationAsync(audit, path, key);
             if (File.Exists(path))
-                File.Move(path, SecretFile.AsideOf(path));
-            File.Move(pending, path);
+                FilesInUse.Repeat(() => File.Move(path, SecretFile.AsideOf(path)));
+            FilesInUse.Repeat(() => File.Move(pending, path));
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

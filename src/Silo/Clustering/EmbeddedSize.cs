@@ -105,7 +105,7 @@ public sealed record EmbeddedSize(int Nodes)
             .Where(number => removed.Contains($"node{number}", StringComparer.Ordinal))
             .ToList();
         foreach (var path in numbers.Select(number => Path.Combine(directory, $"node{number}")).Where(Directory.Exists))
-            Directory.Delete(path, recursive: true);
+            FilesInUse.Repeat(() => Directory.Delete(path, recursive: true));
         var nodes = known.Nodes - numbers.Count(number => number > known.Wanted);
         return Save(
             directory,

@@ -14,6 +14,9 @@ public sealed class FileLock : IDisposable
     private const int DarwinWouldBlock = 35;
     private const int WindowsSharingViolation = unchecked((int)0x80070020);
 
+    /// <summary>On Windows, a program that only reads the file must not count as the holder of its lock.</summary>
+    private static readonly FileShare Exclusive = OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None;
+
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(16));
 
     private readonly SafeFileHandle _handle;
@@ -32,10 +35,7 @@ public sealed class FileLock : IDisposable
     {
         try
         {
-            return new FileLock(
-                path,
-                File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None)
-            );
+            return new FileLock(path, File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, Exclusive));
         }
         catch (IOException exception) when (IsLocked(exception))
         {

@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using GrainDb.Engine.Wal;
 using GrainDb.Membership.Table;
 
 namespace GrainDb.Silo.Clustering;
@@ -83,7 +84,7 @@ public sealed class MembershipTableFile(string path)
             RandomAccess.FlushToDisk(handle);
         }
 
-        File.Move(temporary, Path, overwrite: true);
+        FilesInUse.Repeat(() => File.Move(temporary, Path, overwrite: true));
     }
 
     private MembershipTableContent Parse(byte[] bytes)

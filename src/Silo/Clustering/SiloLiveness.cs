@@ -1,3 +1,5 @@
+using GrainDb.Engine.Wal;
+
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
@@ -53,7 +55,7 @@ public sealed class SiloLiveness(string directory)
                 .Where(path => !FileLock.IsHeld(path))
                 .ToList()
         )
-            File.Delete(path);
+            FilesInUse.Try(() => File.Delete(path));
     }
 
     private string PathOf(SiloAddress silo)

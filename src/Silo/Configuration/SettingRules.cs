@@ -97,14 +97,20 @@ internal static class SettingRules
     }
 
     public static string FullPath(string text) =>
-        text.Length == 0 || text.Contains('\0')
-            ? throw new FormatException("must be a directory")
-            : Path.GetFullPath(text);
+        text.Length == 0 || text.Contains('\0') ? throw new FormatException("must be a directory") : Resolve(text);
 
     public static string? OptionalFile(string text) =>
         text.Length == 0 ? null
         : text.Contains('\0') ? throw new FormatException("must be a file")
-        : Path.GetFullPath(text);
+        : Resolve(text);
+
+    private static string Resolve(string path)
+    {
+        if (!OperatingSystem.IsWindows())
+            return Path.GetFullPath(path);
+        var full = string.IsNullOrWhiteSpace(path) ? path : Path.GetFullPath(path);
+        return WindowsPaths.FindProblem(full) is { } problem ? throw new FormatException(problem) : full;
+    }
 
     public static string? TlsFile(string text, HttpBinding http, bool isRequired) =>
         (OptionalFile(text), http.IsHttps) switch

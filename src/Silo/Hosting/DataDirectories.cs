@@ -1,3 +1,4 @@
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
@@ -21,7 +22,7 @@ public static class DataDirectories
         {
             create(directory);
             File.WriteAllBytes(probe, [1]);
-            File.Delete(probe);
+            FilesInUse.TryRepeat(() => File.Delete(probe));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -59,6 +59,12 @@ internal sealed class FencedFileSystem(IWalFileSystem inner) : IWalFileSystem
             inner.Delete(path);
     }
 
+    bool IWalFileSystem.TryDelete(string path)
+    {
+        using (Change(path))
+            return inner.TryDelete(path);
+    }
+
     public void Link(string from, string to)
     {
         using (Change(to))

@@ -359,14 +359,18 @@ public sealed class Server : IAsyncDisposable
 
     private void Prepare()
     {
-        DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory, SecretFile.CreateDirectory);
+        DataDirectories.RequireUsable(Settings.Data.Option!, _options.DataDirectory, path =>
+        {
+            SecretFile.CreateDirectory(path);
+            _ = new NativeFileSystem().FreeBytes(path); // no log can grow without it
+        });
         if (_options is SingleNodeOptions single)
             DataDirectories.RequirePermissions(single.Name, single.NodeDirectory);
         OwnMembership.RequireSameMembership(_options);
         if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
             DataDirectories.RequireUsable(
                 Settings.NewAdminKey.Option!,
-                Path.GetDirectoryName(keyFile)!,
+                Path.GetDirectoryName(keyFile) ?? keyFile,
                 SecretFile.CreateDirectory
             );
         if (_options is EmbeddedOptions { Regions.Count: > 0 } several)
@@ -388,8 +392,9 @@ public sealed class Server : IAsyncDisposable
                         Values = embedded.Values.With(Settings.Nodes, _regions.Nodes, embedded.IsSized),
                     };
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
+                // No node uses it, because this process has the lock.
                 if (Directory.Exists(membership))
-                    Directory.Delete(membership, recursive: true); // no node uses it, because this process has the lock
+                    FilesInUse.Repeat(() => Directory.Delete(membership, recursive: true));
                 break;
             case SingleNodeOptions node:
                 if (node.SiloPort != 0)

@@ -96,6 +96,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <inheritdoc/>
     public bool IsOutOfMemory => _log.IsOutOfMemory;
 
+    bool ILoggedReplica.HasDiskFailed => _log.HasDiskFailed;
+
     /// <summary>Opens the replica and recovers it after a crash, or creates it.</summary>
     /// <param name="options">What it is.</param>
     /// <param name="files">The files.</param>

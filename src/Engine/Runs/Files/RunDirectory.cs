@@ -13,6 +13,9 @@ internal sealed class RunDirectory : IDisposable
     private readonly IWalFileSystem _files;
     private readonly WriteAheadLog _log;
 
+    // Held while the checkpoints change. Taken before the other locks.
+    private readonly Lock _checkpointing = new();
+
     // Held while a name changes. So none changes after the end, when the replica may have been opened again.
     private readonly Lock _changing = new();
 
@@ -168,6 +171,7 @@ internal sealed class RunDirectory : IDisposable
     /// <summary>Runs a change of the log's checkpoints. No file is deleted meanwhile. One at a time.</summary>
     public void ChangeCheckpoints(Action change)
     {
+        using var alone = _checkpointing.EnterScope();
         lock (_lock)
             _named = null;
         try
@@ -182,9 +186,10 @@ internal sealed class RunDirectory : IDisposable
         }
     }
 
-    /// <summary>Deletes the files that are not needed any more. Blocks.</summary>
+    /// <summary>Deletes the files that are not needed any more. One in use waits for the next sweep. Blocks.</summary>
     public void Sweep()
     {
+        SweepLog();
         foreach (var id in FindUnneeded())
         {
             lock (_changing)
@@ -192,10 +197,15 @@ internal sealed class RunDirectory : IDisposable
                 if (_isClosed)
                     return;
                 Storage.OpenFiles.Close(Serial, id);
-                _files.Delete(PathOf(id));
+                if (!_files.TryDelete(PathOf(id)))
+                    continue;
                 Room.Borrow(id, bytes: 0);
-                if (ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Remove(id)))
-                    _files.Delete(System.IO.Path.Combine(Path, WalFileNames.DamagedRun(id)));
+                if (
+                    _damaged.Contains(id)
+                    && !_files.TryDelete(System.IO.Path.Combine(Path, WalFileNames.DamagedRun(id)))
+                )
+                    continue;
+                ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Remove(id));
                 lock (_lock)
                     _present.Remove(id);
             }
@@ -208,6 +218,25 @@ internal sealed class RunDirectory : IDisposable
             _isClosed = true;
         Room.Dispose();
         Storage.OpenFiles.Close(Serial, file: null);
+    }
+
+    /// <summary>The log's leftovers may include a checkpoint, which keeps its runs until it is gone.</summary>
+    private void SweepLog()
+    {
+        if (_log.Leftovers.IsEmpty || _checkpointing.IsHeldByCurrentThread || !_checkpointing.TryEnter())
+            return;
+        try
+        {
+            lock (_changing)
+            {
+                if (!_isClosed && _log.Status != WalStatus.Broken)
+                    ChangeCheckpoints(_log.DeleteLeftovers);
+            }
+        }
+        finally
+        {
+            _checkpointing.Exit();
+        }
     }
 
     private string PathOf(long id) => System.IO.Path.Combine(Path, WalFileNames.Run(id));

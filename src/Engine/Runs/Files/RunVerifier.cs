@@ -39,7 +39,7 @@ internal static class RunVerifier
         {
             WalCorruptionException damage => damage,
             FileNotFoundException => new(path, 0, "the file is missing"),
-            WalIOException { Operation: "pread" } => new(path, 0, exception.Message),
+            WalIOException { Operation: "pread", IsInUse: false } => new(path, 0, exception.Message),
             _ => null,
         };
 

@@ -211,10 +211,14 @@ internal sealed class CheckpointStore
 
         try
         {
+            _log.Leftovers.Reclaim(path + WalFileNames.TemporarySuffix);
             return new(this, header, path, origin, pace);
         }
         catch (Exception exception)
-            when (exception is DiskFullException or OutOfMemoryException || Descriptors.IsLack(exception))
+            when (exception is DiskFullException or OutOfMemoryException
+                || Descriptors.IsLack(exception)
+                || FilesInUse.IsCause(exception)
+            )
         {
             _writing = false;
             throw;
@@ -285,7 +289,7 @@ internal sealed class CheckpointStore
     {
         lock (_gate)
             _writing = false;
-        FileSystem.Delete(temporary);
+        _log.Leftovers.Delete(temporary);
     }
 
     public WalBrokenException Broken(string reason, Exception cause) => _log.Break(reason, cause);
@@ -295,6 +299,20 @@ internal sealed class CheckpointStore
         try
         {
             FileSystem.Rename(temporary, writer.FilePath);
+        }
+        catch (Exception exception) when (FilesInUse.IsCause(exception))
+        {
+            Abandon(temporary); // the earlier checkpoints and the log still have everything
+            throw;
+        }
+        catch (Exception exception)
+        {
+            throw Broken("publishing a checkpoint failed", exception);
+        }
+
+        try
+        {
+            _log.Leftovers.Reclaim(writer.FilePath);
             FileSystem.SyncDirectory(_directory);
             List<Stored> superfluous;
             lock (_gate)
@@ -307,7 +325,7 @@ internal sealed class CheckpointStore
             }
 
             foreach (var stored in superfluous)
-                FileSystem.Delete(stored.Path);
+                _log.Leftovers.Delete(stored.Path);
             foreach (var invalid in Invalid)
                 DeleteInvalid(invalid);
             FileSystem.SyncDirectory(_directory);
@@ -328,7 +346,7 @@ internal sealed class CheckpointStore
             _invalid.Remove(invalid);
         }
 
-        FileSystem.Delete(invalid.File);
+        _log.Leftovers.Delete(invalid.File);
     }
 
     private readonly record struct Stored(Lsn Lsn, string Path, long Bytes);

@@ -83,6 +83,9 @@ public sealed class CheckpointWriter : IDisposable
     /// <exception cref="DiskFullException">
     /// The disk is full. The checkpoint is abandoned, and the log continues.
     /// </exception>
+    /// <exception cref="WalIOException">
+    /// Its file, or the one that it replaces, stays in use. The checkpoint is abandoned, and the log continues.
+    /// </exception>
     /// <exception cref="LogReplacedException">
     /// A snapshot was installed since the checkpoint began, so its state no longer exists. It is abandoned.
     /// </exception>

@@ -67,8 +67,6 @@ internal static partial class Descriptors
     /// <summary>The call that has failed so has changed nothing.</summary>
     public static bool IsLack(Exception exception) => exception is WalIOException failed && IsLack(failed.Errno);
 
-    public static bool IsNamedIn(string reason) => reason.Contains(Reason, StringComparison.Ordinal);
-
     public static void CloseIdleFiles() => RanOut?.Invoke(sender: null, EventArgs.Empty);
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]

@@ -51,8 +51,13 @@ public interface IWalFileSystem
     /// <summary>Deletes a file. Does nothing if it does not exist.</summary>
     void Delete(string path);
 
+    /// <summary>Deletes a file that may as well go later. It need not wait for a file in use.</summary>
+    /// <returns>False if the file is in use, and stays.</returns>
+    internal bool TryDelete(string path) => FilesInUse.Try(() => Delete(path));
+
     /// <summary>
     /// Atomically renames a file within its directory, replacing an existing one; or a directory, to a free name.
+    /// Windows replaces no file that is open, even in this process.
     /// </summary>
     void Rename(string from, string to);
 

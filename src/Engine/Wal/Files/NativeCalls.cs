@@ -89,6 +89,27 @@ internal static partial class NativeCalls
         }
     }
 
+    /// <summary>
+    /// On Windows <see cref="DriveInfo"/> knows only drive letters: no share, and no volume mounted in a folder.
+    /// </summary>
+    public static long FreeBytes(string fullPath)
+    {
+        if (!OperatingSystem.IsWindows())
+            return NativeErrors.Run("statvfs", fullPath, static path => new DriveInfo(path).AvailableFreeSpace);
+        return GetDiskFreeSpace(ExtendedDirectory(fullPath), out var available, out _, out _)
+            ? long.CreateSaturating(available)
+            : throw NativeErrors.FromErrno("GetDiskFreeSpaceEx", fullPath, Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>A full Windows path with the prefix that a long one needs, and the end that a share needs.</summary>
+    public static string ExtendedDirectory(string fullPath) =>
+        (fullPath.TrimEnd('\\') + '\\') switch
+        {
+            ['\\', '\\' or '?', '?' or '.', '\\', .. var device] => @"\\?\" + device,
+            ['\\', '\\', .. var share] => @"\\?\UNC\" + share,
+            var onDrive => @"\\?\" + onDrive,
+        };
+
     public static IDisposable? TryLock(string path)
     {
         // On Unix, .NET takes a shared lock when it opens a file, so opening fails if another process holds the lock.
@@ -119,7 +140,7 @@ internal static partial class NativeCalls
     private static SafeFileHandle? TryOpenLockFile(string path)
     {
         const int windowsSharingViolation = 32;
-        var share = OperatingSystem.IsWindows() ? FileShare.None : FileShare.ReadWrite;
+        var share = OperatingSystem.IsWindows() ? FileShare.Read : FileShare.ReadWrite;
         try
         {
             return File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, share);
@@ -213,6 +234,20 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int LinkUnix(string from, string to);
+
+    [LibraryImport(
+        "kernel32",
+        EntryPoint = "GetDiskFreeSpaceExW",
+        SetLastError = true,
+        StringMarshalling = StringMarshalling.Utf16
+    )]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool GetDiskFreeSpace(
+        string directory,
+        out ulong available,
+        out ulong total,
+        out ulong free
+    );
 
     [LibraryImport("kernel32", EntryPoint = "FlushFileBuffers", SetLastError = true)]
     [return: MarshalAs(UnmanagedType.Bool)]

@@ -61,7 +61,7 @@ internal static class NativeErrors
             code &= 0xFFFF;
         return IsFull(code) ? new DiskFullException(path, exception.Message)
             : Descriptors.IsLack(code) ? Descriptors.Lack(operation, path, code)
-            : new WalIOException(operation, path, code, exception.Message);
+            : new WalIOException(operation, path, code, exception.Message) { IsInUse = FilesInUse.IsCause(exception) };
     }
 
     public static IOException FromErrno(string operation, string path, int errno)

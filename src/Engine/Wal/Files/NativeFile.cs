@@ -35,7 +35,9 @@ internal sealed class NativeFile : IWalFile
         };
         if (mode == FileMode.Create && !OperatingSystem.IsWindows())
             options.UnixCreateMode = OwnerOnly;
-        return NativeErrors.Run("open", path, p => new NativeFile(p, new FileStream(p, options)));
+        return FilesInUse.Repeat(() =>
+            NativeErrors.Run("open", path, p => new NativeFile(p, new FileStream(p, options)))
+        );
     }
 
     public int Read(long offset, Span<byte> destination)

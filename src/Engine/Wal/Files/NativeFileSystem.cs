@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Wal;
 /// <c>fcntl(F_FULLFSYNC)</c> for both syncs, since its <c>fsync</c> does not reach the medium; allocation by writing
 /// zeros. Windows: <c>FlushFileBuffers</c>; names cannot be synced there, NTFS journals them, so
 /// <see cref="SyncDirectory"/> does nothing and the last renames before a power cut may be lost together; the lock is a
-/// file opened without sharing.
+/// file that no other process can open for writing; a call waits a few seconds for a file that another program uses.
 /// </para>
 /// </remarks>
 public sealed class NativeFileSystem : IWalFileSystem
@@ -43,7 +43,8 @@ public sealed class NativeFileSystem : IWalFileSystem
         });
 
     /// <inheritdoc/>
-    public void DeleteDirectory(string path) => NativeErrors.Run("rmdir", path, Directory.Delete);
+    public void DeleteDirectory(string path) =>
+        FilesInUse.Repeat(() => NativeErrors.Run("rmdir", path, Directory.Delete));
 
     /// <inheritdoc/>
     public IReadOnlyList<string> ListFiles(string directory) => Names("readdir", directory, Directory.GetFiles);
@@ -68,10 +69,12 @@ public sealed class NativeFileSystem : IWalFileSystem
     public IWalFile OpenRead(string path) => NativeFile.Open(path, FileMode.Open, FileAccess.Read);
 
     /// <inheritdoc/>
-    public void Delete(string path) => NativeErrors.Run("unlink", path, File.Delete);
+    public void Delete(string path) => FilesInUse.Repeat(() => Unlink(path));
+
+    bool IWalFileSystem.TryDelete(string path) => FilesInUse.Try(() => Unlink(path));
 
     /// <inheritdoc/>
-    public void Rename(string from, string to) => NativeCalls.Rename(from, to);
+    public void Rename(string from, string to) => FilesInUse.Repeat(() => NativeCalls.Rename(from, to));
 
     /// <inheritdoc/>
     public void Link(string from, string to)
@@ -81,12 +84,13 @@ public sealed class NativeFileSystem : IWalFileSystem
     }
 
     /// <inheritdoc/>
-    public long FreeBytes(string directory) =>
-        NativeErrors.Run("statvfs", directory, static d => new DriveInfo(Path.GetFullPath(d)).AvailableFreeSpace);
+    public long FreeBytes(string directory) => NativeCalls.FreeBytes(Path.GetFullPath(directory));
 
     /// <inheritdoc/>
     public IDisposable? TryLockDirectory(string directory) =>
         NativeCalls.TryLock(Path.Combine(directory, LockFileName));
+
+    private static void Unlink(string path) => NativeErrors.Run("unlink", path, File.Delete);
 
     private static string[] Names(string operation, string directory, Func<string, string[]> list)
     {

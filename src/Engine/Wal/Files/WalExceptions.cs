@@ -23,6 +23,13 @@ public sealed class WalIOException : IOException
 
     /// <summary>The system's error number; 0 when there was none.</summary>
     public int Errno { get; }
+
+    /// <summary>Whether the system refused the call because of an open file. Then nothing has changed.</summary>
+    internal bool IsInUse { get; init; }
+
+    /// <summary>Whether a failure comes from a call on a file, and so proves no damage.</summary>
+    internal static bool IsCause(Exception? exception) =>
+        exception is IOException || (exception is WalBrokenException && IsCause(exception.InnerException));
 }
 
 /// <summary>

@@ -59,11 +59,11 @@ internal static class LogDiscard
         fileSystem.ListFiles(directory).Any(WalFileNames.IsAside);
 
     /// <summary>Deletes the files that were put aside, once the replica has all data again. Idempotent.</summary>
-    public static void DropAside(IWalFileSystem fileSystem, string directory)
+    public static void DropAside(SegmentFiles files)
     {
-        foreach (var name in fileSystem.ListFiles(directory).Where(WalFileNames.IsAside))
-            fileSystem.Delete(Path.Combine(directory, name));
-        fileSystem.SyncDirectory(directory);
+        foreach (var name in files.FileSystem.ListFiles(files.Directory).Where(WalFileNames.IsAside))
+            files.Leftovers.Delete(Path.Combine(files.Directory, name));
+        files.FileSystem.SyncDirectory(files.Directory);
     }
 
     private static void RemoveAll(IWalFileSystem fileSystem, string directory, ulong argument)

@@ -195,9 +195,10 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
             throw new WalCorruptionException(files.Directory, 0, $"{other} exists, but no log segment");
     }
 
+    /// <summary>One that is in use stays until the next opening, unless a new file overwrites it.</summary>
     private void RemoveTemporaryFiles()
     {
         foreach (var name in files.FileSystem.ListFiles(files.Directory).Where(WalFileNames.IsTemporary))
-            files.FileSystem.Delete(Path.Combine(files.Directory, name));
+            files.FileSystem.TryDelete(Path.Combine(files.Directory, name));
     }
 }

@@ -14,6 +14,8 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
 
     public string Directory => directory;
 
+    public Leftovers Leftovers { get; } = new(fileSystem, directory);
+
     /// <summary>
     /// What the node keeps free to give space back, beside <see cref="WalOptions.ReservedFreeBytes"/>.
     /// </summary>
@@ -171,6 +173,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         var path = PathOf(header);
         if (fileSystem.FreeBytes(directory) - reserve < capacity)
             throw new DiskFullException(path, $"fewer than {capacity} bytes are free above the reserve of {reserve}");
+        Leftovers.Reclaim(temporary);
         try
         {
             using var file = fileSystem.Create(temporary);
@@ -182,7 +185,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         }
         catch (DiskFullException)
         {
-            fileSystem.Delete(temporary); // releases the allocated space
+            Leftovers.Delete(temporary); // releases the allocated space
             throw;
         }
 

@@ -55,7 +55,10 @@ internal static class SnapshotSwitch
             fileSystem.SyncDirectory(directory);
         }
 
-        fileSystem.Rename(CheckpointIn(directory), Path.Combine(directory, WalFileNames.Checkpoint(lsn)));
+        var checkpoint = Path.Combine(directory, WalFileNames.Checkpoint(lsn));
+        files.Leftovers.ReclaimSegments();
+        files.Leftovers.Reclaim(checkpoint);
+        fileSystem.Rename(CheckpointIn(directory), checkpoint);
         fileSystem.SyncDirectory(directory);
     }
 
@@ -69,7 +72,7 @@ internal static class SnapshotSwitch
         if (!fileSystem.FileExists(CheckpointIn(directory)))
         {
             if (fileSystem.FileExists(SegmentIn(directory)))
-                fileSystem.Delete(SegmentIn(directory));
+                files.Leftovers.Delete(SegmentIn(directory));
             return;
         }
 
@@ -108,10 +111,10 @@ internal static class SnapshotSwitch
         }
     }
 
-    public static void RemoveUndecided(IWalFileSystem fileSystem, string directory)
+    public static void RemoveUndecided(SegmentFiles files)
     {
-        fileSystem.Delete(CheckpointIn(directory) + WalFileNames.TemporarySuffix);
-        fileSystem.Delete(SegmentIn(directory));
+        files.Leftovers.Delete(CheckpointIn(files.Directory) + WalFileNames.TemporarySuffix);
+        files.Leftovers.Delete(SegmentIn(files.Directory));
     }
 
     /// <summary>The checkpoint of an installation. Once it has this name, the installation is decided.</summary>

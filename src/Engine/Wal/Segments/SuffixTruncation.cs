@@ -58,6 +58,7 @@ internal static class SuffixTruncation
     {
         var path = Path.Combine(files.Directory, name);
         var temporary = path + WalFileNames.TemporarySuffix;
+        files.Leftovers.Reclaim(temporary);
         files.Read(name, (bytes, header) =>
         {
             using var file = files.FileSystem.Create(temporary);
