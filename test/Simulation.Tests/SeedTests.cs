@@ -197,6 +197,20 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void No_seed_with_files_in_use_breaks_a_promise()
+    {
+        var (seeds, inUse) = (Effort.Of(6, 150), 0);
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
+        {
+            var result = Run.One(seed, new RunOptions { Windows = true, Scenario = Scenario.None }, Trace.None);
+            Assert.True(result.Violations is [], $"seed {seed}: {string.Join('\n', result.Violations)}");
+            inUse += result.FilesInUse;
+        }
+
+        Progress.Exceeds(seeds * 5, inUse, "renames and deletes met a file in use");
+    }
+
+    [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var seeds = Effort.Of(5, 150);

@@ -45,6 +45,9 @@ internal sealed record RunResult(
     /// <summary>Attempts of plain writes that were refused for lack of memory.</summary>
     public int RefusedForMemory { get; init; }
 
+    /// <summary>Renames and deletes that found their file in use.</summary>
+    public int FilesInUse { get; init; }
+
     public RunWork RunWork { get; init; }
 }
 
@@ -73,6 +76,8 @@ internal static class Run
         {
             Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
             HasRuns = options.OnDisk ?? (profile.Scenario == Scenario.None && world.NewRandom("runs").Next(3) == 0),
+            IsWindows = options.Windows
+                ?? (profile.Scenario == Scenario.None && world.NewRandom("windows").Next(4) == 0),
         };
         var cluster = new SimulatedCluster(world, profile);
         var clients = Enumerable
@@ -159,6 +164,7 @@ internal static class Run
         {
             Expiries = feeds.Sum(feed => feed.Given.Count(change => change.IsExpiry)),
             RunWork = cluster.Nodes.Aggregate(default(RunWork), (sum, node) => sum + (node.Runs?.Work ?? default)),
+            FilesInUse = cluster.Nodes.Sum(node => node.ForeignReader.Collisions),
             ReadsAtReaders = bounded?.AtReaders ?? 0,
             RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };

@@ -35,6 +35,9 @@ internal sealed record RunOptions
     /// <summary>Whether nodes move versions to tiny runs; null for in some runs that follow no scenario.</summary>
     public bool? OnDisk { get; init; }
 
+    /// <summary>Whether disks refuse renames and deletes; null for in some runs that follow no scenario.</summary>
+    public bool? Windows { get; init; }
+
     /// <summary>Whether a client reads histories of keys; null for in some runs.</summary>
     public bool? Histories { get; init; }
 
@@ -42,8 +45,8 @@ internal sealed record RunOptions
     public bool? Expiries { get; init; }
 
     /// <summary>
-    /// The same without tiny bounds, tiny memory, data on disk, histories and expiries, unless they were asked for. For
-    /// a seed that is known to show something else.
+    /// The same without tiny bounds, tiny memory, data on disk, Windows, histories and expiries, unless they were asked
+    /// for. For a seed that is known to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with
@@ -51,6 +54,7 @@ internal sealed record RunOptions
             TinyBounds = TinyBounds ?? false,
             Histories = Histories ?? false,
             OnDisk = OnDisk ?? false,
+            Windows = Windows ?? false,
             Expiries = Expiries ?? false,
             TinyMemory = TinyMemory ?? false,
         };

@@ -33,6 +33,21 @@ public sealed class ReplicaLifeTests
     }
 
     [Fact]
+    public void A_failed_disk_is_no_damage_until_an_opening_finds_some()
+    {
+        var life = Opened();
+        life.DiskFailed(FailedSync);
+        life.Open(byLeader: false, () => throw Passing, () => false);
+        Assert.True(life.HasDiskFailed);
+        life.Open(byLeader: false, () => throw new WalBrokenException(FailedSync, Passing), () => false);
+        Assert.True(life.HasDiskFailed);
+
+        life.Open(byLeader: false, () => throw Damage, () => false);
+
+        Assert.Equal((LifeState.Broken, false), (life.State, life.HasDiskFailed));
+    }
+
+    [Fact]
     public void A_voting_replica_whose_log_failed_is_opened_again_at_once_and_then_after_a_pause()
     {
         var life = Opened();

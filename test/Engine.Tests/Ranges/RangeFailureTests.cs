@@ -25,8 +25,8 @@ public sealed class RangeFailureTests
         var after = rig.Write(RangeRig.Put("k", "3")).Failure!;
 
         Assert.Equal((ErrorCode.OutcomeUnknown, Outcome.Unknown), (lost.Code, lost.Outcome));
-        Assert.Equal((ErrorCode.Corruption, Outcome.NotApplied), (after.Code, after.Outcome));
-        Assert.Equal(ErrorCode.Corruption, rig.BeginRead("k").Answered().Failure!.Code);
+        Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), (after.Code, after.Outcome));
+        Assert.Equal(ErrorCode.Unavailable, rig.BeginRead("k").Answered().Failure!.Code);
     }
 
     /// <summary>Its first record has an unknown outcome; a request that it never took has not.</summary>

@@ -94,10 +94,15 @@ public sealed class NativeFileSystemTests : IDisposable
 
         using (var replaced = _files.Create(Path.Combine(_directory, "b")))
             replaced.Write(0, "old"u8);
-        using var open = _files.OpenRead(Path.Combine(_directory, "b"));
-        _files.Rename(path, Path.Combine(_directory, "b"));
-        _files.SyncDirectory(_directory);
-        Assert.Equal(3, open.Length); // a reader keeps what it opened
+        // Windows replaces no open file, but it renames one.
+        using (var open = _files.OpenRead(OperatingSystem.IsWindows() ? path : Path.Combine(_directory, "b")))
+        {
+            _files.Rename(path, Path.Combine(_directory, "b"));
+            _files.SyncDirectory(_directory);
+            Assert.Equal(OperatingSystem.IsWindows() ? 7 : 3, open.Length); // a reader keeps what it opened
+        }
+
+        Assert.Equal(7, new FileInfo(Path.Combine(_directory, "b")).Length);
         Assert.Equal(["b"], _files.ListFiles(_directory));
         _files.CreateDirectory(Path.Combine(_directory, "d"));
         Assert.Equal(["d"], _files.ListDirectories(_directory));
@@ -108,6 +113,47 @@ public sealed class NativeFileSystemTests : IDisposable
         Assert.Throws<FileNotFoundException>(() => _files.Open(path));
         Assert.True(_files.FreeBytes(_directory) > 0);
     }
+
+    [Theory]
+    [InlineData("from")]
+    [InlineData("to")]
+    public void Windows_refuses_a_file_in_use_until_its_reader_closes_it(string name)
+    {
+        Assert.SkipUnless(OperatingSystem.IsWindows(), "only Windows refuses");
+        DurableDirectory.Create(_files, _directory);
+        var (from, to) = (Path.Combine(_directory, "from"), Path.Combine(_directory, "to"));
+        _files.Create(from).Dispose();
+        _files.Create(to).Dispose();
+        using var reader = File.OpenHandle(Path.Combine(_directory, name), share: FileShare.ReadWrite);
+
+        Assert.False(((IWalFileSystem)_files).TryDelete(Path.Combine(_directory, name)));
+        Assert.False(FilesInUse.Try(() => NativeCalls.Rename(from, to)));
+        reader.Close();
+        _files.Rename(from, to);
+
+        Assert.Equal(["to"], _files.ListFiles(_directory));
+    }
+
+    [Fact]
+    public void A_reader_of_the_lock_file_does_not_hold_the_lock_on_Windows()
+    {
+        Assert.SkipUnless(OperatingSystem.IsWindows(), "elsewhere .NET locks the files that it reads");
+        DirectoryLock.Acquire(_files, _directory).Dispose();
+        using var reader = File.OpenHandle(Path.Combine(_directory, "LOCK"), share: FileShare.ReadWrite);
+
+        using var held = _files.TryLockDirectory(_directory);
+
+        Assert.NotNull(held);
+    }
+
+    [Theory]
+    [InlineData(@"C:\", @"\\?\C:\")]
+    [InlineData(@"C:\data", @"\\?\C:\data\")]
+    [InlineData(@"\\server\share", @"\\?\UNC\server\share\")]
+    [InlineData(@"\\.\C:\data\", @"\\?\C:\data\")]
+    [InlineData(@"\\?\UNC\server\share\data", @"\\?\UNC\server\share\data\")]
+    public void Windows_is_asked_for_the_free_space_of_the_directory_itself(string path, string asked) =>
+        Assert.Equal(asked, NativeCalls.ExtendedDirectory(path));
 
     [Fact]
     public void Failed_calls_are_reported_with_their_error_number()

@@ -119,6 +119,9 @@ internal sealed record Profile
     /// <summary>Whether nodes move their versions to runs.</summary>
     public bool HasRuns { get; init; }
 
+    /// <summary>Whether disks refuse to rename and delete files in use, as Windows does.</summary>
+    public bool IsWindows { get; init; }
+
     public RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
 
     /// <summary>Decisions that a node may have to send at a time.</summary>

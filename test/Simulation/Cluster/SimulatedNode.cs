@@ -46,6 +46,9 @@ internal sealed class SimulatedNode
             Rate = 1 + (Profile.MaxDrift * ((2 * _random.NextDouble()) - 1)),
             WallOffset = cluster.Profile.WallOffsetOf(number - 1, _random),
         };
+        ForeignReader = new(cluster.World.NewRandom($"reader on {Name}"), ForeignUse.Lasting, () =>
+            cluster.Profile.IsWindows && cluster.AreThingsBreaking
+        );
         Disk = NewDisk(new FaultyFileSystem());
         Map = cluster.Catalog.Map;
     }
@@ -56,6 +59,8 @@ internal sealed class SimulatedNode
     public RangeMap Map { get; private set; }
 
     public ClockFaults Clocks { get; }
+
+    public ForeignReader ForeignReader { get; }
 
     public FaultyFileSystem Disk { get; private set; }
 
@@ -402,6 +407,8 @@ internal sealed class SimulatedNode
     private FaultyFileSystem NewDisk(FaultyFileSystem disk)
     {
         disk.Faults = FaultOf;
+        disk.ForeignUseOf = _ => ForeignReader.NextUse();
+        disk.ReplacesOpenFiles = !_cluster.Profile.IsWindows;
         disk.CapacityBytes = _cluster.DiskBytes;
         return disk;
     }

@@ -288,6 +288,7 @@ internal sealed class Troublemaker
         var faults = node.Disk.Faults;
         // The process is gone: what was to happen to its next operation does not happen to this.
         node.Disk.Faults = static _ => DiskFault.None;
+        node.Disk.ForeignUseOf = static _ => ForeignUse.None;
         foreach (var path in Paths(node).Where(path => Path.GetFileName(path) is "hard-state-a" or "hard-state-b"))
             node.Disk.Delete(path);
         node.Disk.Faults = faults;

@@ -51,6 +51,7 @@ internal static class Commands
           --regions          three regions with readers, delays and cuts between them; no scenario, joins or drains
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
           --on-disk          in every run nodes flush to tiny sorted runs; --in-memory: in none. Variants: RunFaults
+          --windows          in every run disks refuse to rename and delete files in use; --no-windows: in none
         """;
 
     /// <returns>Exit code: 0 when no promise was broken, 1 when one was, 2 when the arguments are wrong.</returns>
@@ -107,6 +108,8 @@ internal static class Commands
                 "--no-histories" => Take(options with { Histories = false }),
                 "--regions" => Take(options with { Regions = true }),
                 "--tiny-memory" => Take(options with { TinyMemory = true }),
+                "--windows" => Take(options with { Windows = true }),
+                "--no-windows" => Take(options with { Windows = false }),
                 "--on-disk" => Take(options with { OnDisk = true }),
                 "--in-memory" => Take(options with { OnDisk = false }),
                 "--trace" => isTracing = true,

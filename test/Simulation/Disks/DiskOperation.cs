@@ -37,6 +37,19 @@ public enum DiskFault
     Crash,
 }
 
+/// <summary>How long another program keeps a file open. Windows neither renames nor deletes it meanwhile.</summary>
+public enum ForeignUse
+{
+    /// <summary>No program has it open.</summary>
+    None,
+
+    /// <summary>A call that waits for the file succeeds.</summary>
+    Brief,
+
+    /// <summary>Longer than any call waits.</summary>
+    Lasting,
+}
+
 /// <summary>The simulated machine stopped; nothing works until it is started again.</summary>
 public sealed class SimulatedCrashException : Exception
 {

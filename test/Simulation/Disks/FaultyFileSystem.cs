@@ -5,15 +5,20 @@ namespace GrainDb.Simulation.Disks;
 /// <summary>
 /// A disk in memory that does everything that real ones do to a log: it loses what was not synced, names included;
 /// keeps unsynced writes in any order and torn at any byte; fails syncs and drops the data; fills up; flips bits; stops
-/// at any operation or byte. Deterministic: every choice comes from the test. Knows no test framework.
+/// at any operation or byte; refuses to rename or delete a file in use. Deterministic: every choice comes from the
+/// test. Knows no test framework.
 /// </summary>
 public sealed class FaultyFileSystem : IWalFileSystem
 {
     private const int InputOutputError = 5;
+    private const int SharingViolation = 32;
+
+    private static readonly char[] Separators = ['/', Path.DirectorySeparatorChar];
 
     private readonly Lock _gate = new();
     private readonly MemoryDirectory _root;
     private readonly HashSet<string> _locked = [];
+    private readonly Dictionary<MemoryInode, int> _handles = [];
     private MemoryInode? _late; // what a deliberate error acknowledged: durable when anything else happens
 
     public FaultyFileSystem()
@@ -23,6 +28,12 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     /// <summary>Asked before every operation that changes something or makes it durable.</summary>
     public Func<DiskOperation, DiskFault> Faults { get; set; } = _ => DiskFault.None;
+
+    /// <summary>Asked before a file is renamed, replaced or deleted: whether another program has it open.</summary>
+    public Func<string, ForeignUse> ForeignUseOf { get; set; } = _ => ForeignUse.None;
+
+    /// <summary>False as on Windows, where not even a process's own open file can be replaced.</summary>
+    public bool ReplacesOpenFiles { get; set; } = true;
 
     /// <summary>The machine stops in the middle of a write, when this many bytes in all were written.</summary>
     public long CrashAtByte { get; set; } = long.MaxValue;
@@ -142,19 +153,19 @@ public sealed class FaultyFileSystem : IWalFileSystem
             if (TryFind(path) is MemoryInode present)
             {
                 present.SetLength(0);
-                return new MemoryFile(this, path, present);
+                return NewHandle(path, present);
             }
 
             var inode = new MemoryInode();
             Parent(path).Set(Path.GetFileName(path), inode);
-            return new MemoryFile(this, path, inode);
+            return NewHandle(path, inode);
         }
     }
 
     public IWalFile Open(string path)
     {
         lock (_gate)
-            return new MemoryFile(this, path, File(path));
+            return NewHandle(path, File(path));
     }
 
     public IWalFile OpenRead(string path)
@@ -165,13 +176,11 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     public void Delete(string path)
     {
-        lock (_gate)
-        {
-            Begin(DiskOperationKind.Delete, path);
-            if (TryFind(path) is MemoryInode)
-                Parent(path).Remove(Path.GetFileName(path));
-        }
+        if (!TryDelete(path, outwaited: ForeignUse.Brief))
+            throw InUse("unlink", path);
     }
+
+    bool IWalFileSystem.TryDelete(string path) => TryDelete(path, outwaited: ForeignUse.None);
 
     public void Link(string from, string to)
     {
@@ -188,6 +197,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
         {
             Begin(DiskOperationKind.Rename, from);
             _ = File(from);
+            if (ForeignUseOf(from) == ForeignUse.Lasting || !CanReplace(to))
+                throw InUse("rename", from);
             Parent(from).Rename(Path.GetFileName(from), Path.GetFileName(to));
         }
     }
@@ -266,6 +277,42 @@ public sealed class FaultyFileSystem : IWalFileSystem
         }
     }
 
+    internal void Close(MemoryInode inode)
+    {
+        lock (_gate)
+        {
+            if (--_handles[inode] == 0)
+                _handles.Remove(inode);
+        }
+    }
+
+    private MemoryFile NewHandle(string path, MemoryInode inode)
+    {
+        _handles[inode] = _handles.GetValueOrDefault(inode) + 1;
+        return new(this, path, inode);
+    }
+
+    private bool CanReplace(string path) =>
+        TryFind(path) is not MemoryInode present
+        || ((ReplacesOpenFiles || !_handles.ContainsKey(present)) && ForeignUseOf(path) != ForeignUse.Lasting);
+
+    private bool TryDelete(string path, ForeignUse outwaited)
+    {
+        lock (_gate)
+        {
+            Begin(DiskOperationKind.Delete, path);
+            if (TryFind(path) is not MemoryInode)
+                return true;
+            if (ForeignUseOf(path) > outwaited)
+                return false;
+            Parent(path).Remove(Path.GetFileName(path));
+            return true;
+        }
+    }
+
+    private static WalIOException InUse(string operation, string path) =>
+        new(operation, path, SharingViolation, "the simulated file is in use") { IsInUse = true };
+
     private void Begin(DiskOperationKind kind, string path)
     {
         ThrowIfCrashed();
@@ -303,7 +350,7 @@ public sealed class FaultyFileSystem : IWalFileSystem
     {
         ThrowIfCrashed();
         object? node = _root;
-        foreach (var part in path.Split('/', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var part in path.Split(Separators, StringSplitOptions.RemoveEmptyEntries))
             node = node is MemoryDirectory directory && directory.Names.TryGetValue(part, out var child) ? child : null;
         return node;
     }

@@ -7,13 +7,19 @@ namespace GrainDb.Simulation.Disks;
 /// <summary>An open file of a <see cref="FaultyFileSystem"/>; it stays readable when its name is gone.</summary>
 internal sealed class MemoryFile(FaultyFileSystem disk, string path, MemoryInode inode) : IWalFile
 {
+    private int _isClosed;
+
     public string Path => path;
 
     public long Length => inode.Length;
 
     public int Read(long offset, Span<byte> destination) => disk.Read(inode, offset, destination);
 
-    public void Write(long offset, ReadOnlySpan<byte> source) => disk.Write(inode, path, offset, source);
+    public void Write(long offset, ReadOnlySpan<byte> source)
+    {
+        ObjectDisposedException.ThrowIf(_isClosed != 0, this);
+        disk.Write(inode, path, offset, source);
+    }
 
     public void Preallocate(long length)
     {
@@ -31,6 +37,7 @@ internal sealed class MemoryFile(FaultyFileSystem disk, string path, MemoryInode
 
     public void Dispose()
     {
-        // nothing happens to a file that is closed
+        if (Interlocked.Exchange(ref _isClosed, 1) == 0)
+            disk.Close(inode);
     }
 }

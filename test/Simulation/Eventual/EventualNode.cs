@@ -27,6 +27,7 @@ internal sealed class EventualNode
     private readonly Dictionary<Guid, EventualReplica> _replicas = [];
     private readonly Dictionary<Guid, PartitionRepair> _repairs = [];
     private readonly SimulatedRuns? _runs;
+    private readonly ForeignReader _reader;
     private Guid _hintLog;
 
     public EventualNode(EventualCluster cluster, string name)
@@ -41,6 +42,9 @@ internal sealed class EventualNode
             Rate = 1 + (0.01 * ((2 * _random.NextDouble()) - 1)),
             WallOffset = cluster.Profile.WallOffset * ((2 * _random.NextDouble()) - 1),
         };
+        _reader = new(cluster.World.NewRandom($"reader on {name}"), ForeignUse.Brief, () =>
+            cluster.Profile.IsWindows && cluster.AreThingsBreaking
+        );
         Disk = NewDisk(new FaultyFileSystem());
         _hintLog = cluster.NewId();
     }
@@ -391,6 +395,8 @@ internal sealed class EventualNode
             _cluster.AreThingsBreaking && _cluster.Profile.Crashes && _random.NextDouble() < 0.002
                 ? DiskFault.Crash
                 : DiskFault.None;
+        disk.ForeignUseOf = _ => _reader.NextUse();
+        disk.ReplacesOpenFiles = !_cluster.Profile.IsWindows;
         return disk;
     }
 }

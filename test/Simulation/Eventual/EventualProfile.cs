@@ -87,6 +87,9 @@ internal sealed record EventualProfile
     /// <summary>Whether nodes move their versions to runs.</summary>
     public bool HasRuns { get; init; }
 
+    /// <summary>Whether disks refuse to delete files in use, and to replace open ones, as Windows does.</summary>
+    public bool IsWindows { get; init; }
+
     /// <summary>The room of a node for hints, and how long it keeps one; null for more than a run needs.</summary>
     public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
 

@@ -52,6 +52,7 @@ internal static class EventualRun
         {
             Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds,
             HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
+            IsWindows = isTiny != false && world.NewRandom("windows").Next(4) == 0,
         };
         var cluster = new EventualCluster(world, profile);
         var history = new EventualHistory(world, profile);
