@@ -285,13 +285,13 @@ internal sealed class Troublemaker
     {
         _cluster.Kill(node);
         _cluster.Trace(node, "hard states lost");
-        var faults = node.Disk.Faults;
+        var (faults, uses) = (node.Disk.Faults, node.Disk.ForeignUseOf);
         // The process is gone: what was to happen to its next operation does not happen to this.
         node.Disk.Faults = static _ => DiskFault.None;
         node.Disk.ForeignUseOf = static _ => ForeignUse.None;
         foreach (var path in Paths(node).Where(path => Path.GetFileName(path) is "hard-state-a" or "hard-state-b"))
             node.Disk.Delete(path);
-        node.Disk.Faults = faults;
+        (node.Disk.Faults, node.Disk.ForeignUseOf) = (faults, uses);
     }
 
     private static List<string> Paths(SimulatedNode node) =>
