@@ -115,14 +115,15 @@ public sealed partial class WriteAheadLog
 
     /// <summary>Tries again to delete the files that were in use.</summary>
     /// <exception cref="WalBrokenException">The log is broken.</exception>
-    internal void DeleteLeftovers()
+    /// <returns>Whether a checkpoint may have gone.</returns>
+    internal bool DeleteLeftovers()
     {
         lock (_removing)
         {
             ThrowIfBroken();
             try
             {
-                Leftovers.Retry();
+                return Leftovers.Retry();
             }
             catch (Exception exception)
             {

@@ -14,7 +14,7 @@ public sealed class FileLock : IDisposable
     private const int DarwinWouldBlock = 35;
     private const int WindowsSharingViolation = unchecked((int)0x80070020);
 
-    /// <summary>On Windows, a program that only reads the file must not count as the holder of its lock.</summary>
+    /// <summary>On Windows, a reader that allows writers must not count as the holder of the lock.</summary>
     private static readonly FileShare Exclusive = OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None;
 
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(16));

@@ -229,8 +229,9 @@ internal sealed class RunDirectory : IDisposable
         {
             lock (_changing)
             {
-                if (!_isClosed && _log.Status != WalStatus.Broken)
-                    ChangeCheckpoints(_log.DeleteLeftovers);
+                // Reading a checkpoint that is still in use could wait for seconds, in every sweep.
+                if (!_isClosed && _log.Status != WalStatus.Broken && _log.DeleteLeftovers())
+                    TryReadCheckpoints();
             }
         }
         finally

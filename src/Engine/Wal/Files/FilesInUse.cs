@@ -17,8 +17,11 @@ internal static class FilesInUse
     private const int DeletePending = 303;
     private const int MappedByUser = 1224;
 
-    /// <summary>Less than the five seconds after which a slow disk costs a leader its range.</summary>
-    public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(4);
+    /// <summary>
+    /// For one call. Even with the coarse sleeps of Windows, that is less than the five seconds after which a slow disk
+    /// costs a leader its range.
+    /// </summary>
+    public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
 

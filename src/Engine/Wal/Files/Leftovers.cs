@@ -41,13 +41,16 @@ internal sealed class Leftovers(IWalFileSystem files, string directory)
     }
 
     /// <summary>Durably deletes the files that are not in use any more.</summary>
-    public void Retry()
+    /// <returns>Whether a file went that is no segment, and so may be a checkpoint.</returns>
+    public bool Retry()
     {
         lock (_lock)
         {
             DeleteSegments();
-            if (_others.RemoveAll(files.TryDelete) > 0)
-                files.SyncDirectory(directory);
+            if (_others.RemoveAll(files.TryDelete) == 0)
+                return false;
+            files.SyncDirectory(directory);
+            return true;
         }
     }
 
