@@ -26,7 +26,7 @@ page_shows_this_code() {
 
 cp "$root"/test/TypeScript/{*.ts,*.json,.npmrc} "$root/docs/openapi.json" .
 try "the page shows the code that runs" page_shows_this_code
-npm ci --engine-strict || { echo "the generators cannot be installed"; exit 77; }
+npm ci --engine-strict || fail "the generators cannot be installed"
 PATH=$PWD/node_modules/.bin:$PATH
 try "@hey-api/openapi-ts generates a client" openapi-ts
 try "openapi-typescript generates types" openapi-typescript openapi.json -o schema.d.ts

@@ -37,8 +37,11 @@ const transfer: db.TransactBody = {
         { increment: { keyspace, key: 'balance/bob', by: 7 } },
     ],
 };
-const { data: paid } = await db.transact({ body: transfer, headers: { 'Idempotency-Key': crypto.randomUUID() } });
+const once = { 'Idempotency-Key': crypto.randomUUID() };
+const { data: paid } = await db.transact({ body: transfer, headers: once });
 assert.equal(paid.results[0].value, 3);
+const { data: repeated } = await db.transact({ body: transfer, headers: once });
+assert.equal(repeated.commitTimestamp, paid.commitTimestamp);
 const { data: refused } = await db.transact({ body: transfer });
 assert.equal(refused.committed, false);
 assert.equal(refused.failedChecks?.[0].atLeast, 7);
