@@ -70,14 +70,9 @@ public sealed class ChildProcessTests : IDisposable
 
     private async Task<ChildProcess> StartAsync(string script, Func<int, StopRequest, bool> trySend)
     {
-        using var pipes = new ChildProcess(
-            "mkfifo",
-            [PathOf("ready"), PathOf("stopping"), PathOf("go")],
-            ("A", ""),
-            trySend
-        );
+        using var pipes = new ChildProcess(new("mkfifo", [PathOf("ready"), PathOf("stopping"), PathOf("go")]), trySend);
         await pipes.WaitAsync(Ending);
-        return new("sh", ["-c", $"cd \"$FOLDER\"; {script}"], ("FOLDER", _folder.Path), trySend);
+        return new(new("sh", ["-c", script]) { WorkingDirectory = _folder.Path }, trySend);
     }
 
     private string PathOf(string name) => Path.Combine(_folder.Path, name);

@@ -24,15 +24,9 @@ internal sealed class ChildProcess : IDisposable
     private readonly Process _process;
     private readonly Func<int, StopRequest, bool> _trySend;
 
-    public ChildProcess(
-        string program,
-        IEnumerable<string> arguments,
-        (string Name, string Value) variable,
-        Func<int, StopRequest, bool> trySend
-    )
+    public ChildProcess(ProcessStartInfo start, Func<int, StopRequest, bool> trySend)
     {
         _trySend = trySend;
-        var start = new ProcessStartInfo(program, arguments) { Environment = { [variable.Name] = variable.Value } };
         try
         {
             _process = Process.Start(start)!;
@@ -40,31 +34,9 @@ internal sealed class ChildProcess : IDisposable
         catch (Win32Exception exception)
         {
             throw new VerbException(
-                $"{program} cannot be run: {Marshal.GetPInvokeErrorMessage(exception.NativeErrorCode)}."
+                $"{start.FileName} cannot be run: {Marshal.GetPInvokeErrorMessage(exception.NativeErrorCode)}."
             );
         }
-    }
-
-    /// <summary>Finds a program as a shell does. .NET would prefer a file of the working directory to PATH.</summary>
-    public static string Find(string name)
-    {
-        if (name.Length == 0)
-            throw new VerbException("The name of the command is empty.");
-        if (OperatingSystem.IsWindows())
-            return name;
-        string[] folders = name.Contains('/', StringComparison.Ordinal)
-            ? [""]
-            : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
-        const UnixFileMode Executable =
-            UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
-        foreach (var folder in folders)
-        {
-            var path = Path.GetFullPath(Path.Combine(folder, name));
-            if (File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != UnixFileMode.None)
-                return path;
-        }
-
-        throw new VerbException($"The command '{name}' is not found, or is not executable.");
     }
 
     /// <summary>Returns when it has ended, or when the token is cancelled.</summary>

@@ -48,7 +48,7 @@ internal sealed class LockVerb : KeyspaceVerb
     {
         var (locks, key, ttl) = (Keyspace(context), ToKey(context, context.Get(_key)), context.Get(_ttl));
         var words = context.Get(_command);
-        var program = ChildProcess.Find(words[0]);
+        var start = CommandSearch.Find(words[0], words[1..]);
         var holder = $"{Environment.MachineName}:{Environment.ProcessId}";
         await using var held = context.Get(_noWait)
             ? await locks.TryLockAsync(key, holder, ttl, cancellationToken) ?? throw No(context, key, "is locked")
@@ -56,12 +56,8 @@ internal sealed class LockVerb : KeyspaceVerb
         if (held.Lost.IsCancellationRequested)
             throw Lost("before the command began");
 
-        using var child = new ChildProcess(
-            program,
-            words[1..],
-            (FenceVariable, held.Token.ToString(CultureInfo.InvariantCulture)),
-            ChildProcess.TrySend
-        );
+        start.Environment[FenceVariable] = held.Token.ToString(CultureInfo.InvariantCulture);
+        using var child = new ChildProcess(start, ChildProcess.TrySend);
         using (var interrupted = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, cancellationToken))
             await child.WaitAsync(interrupted.Token);
 
