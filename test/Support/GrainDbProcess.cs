@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
+using Xunit.v3;
 
 namespace GrainDb.Support;
 
@@ -91,10 +92,10 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     /// <summary>
     /// SIGSTOP: the process stands still between two instructions, and its kernel goes on answering for it.
     /// </summary>
-    public void Pause() => _ = SendSignal(_process.Id, 19);
+    public void Pause() => _ = SendSignal(_process.Id, OperatingSystem.IsMacOS() ? 17 : 19);
 
     /// <summary>SIGCONT.</summary>
-    public void Resume() => _ = SendSignal(_process.Id, 18);
+    public void Resume() => _ = SendSignal(_process.Id, OperatingSystem.IsMacOS() ? 19 : 18);
 
     /// <summary>Asks until the URL answers with this status; fails when the process ends before.</summary>
     public async Task<string> AnswersAsync(string url, HttpStatusCode status, CancellationToken cancellationToken)
@@ -137,7 +138,11 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    public static int SendSignal(int process, int signal) => SendSignalTo(process, signal);
+    /// <summary>Windows has no signals. There a test runs up to its first signal, and then counts as skipped.</summary>
+    public static int SendSignal(int process, int signal) =>
+        OperatingSystem.IsWindows()
+            ? throw new PlatformNotSupportedException($"{DynamicSkipToken.Value}needs the signals of Unix")
+            : SendSignalTo(process, signal);
 
     private static void Append(StringBuilder text, string? line)
     {

@@ -70,6 +70,8 @@ public sealed class LockVerbTests
         string script
     )
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs sh and the env of GNU");
+
         // A shell's background job ignores SIGQUIT, nohup ignores SIGHUP, and the verb would inherit that.
         var verb = GrainDbProcess.StartThrough(
             ["env", "--default-signal=HUP,QUIT", GrainDbProcess.Binary],

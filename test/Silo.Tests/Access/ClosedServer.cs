@@ -101,7 +101,10 @@ public sealed class ClosedServer : IAsyncLifetime
         using var directory = _directory;
         await using var process = Process;
         Client?.Dispose();
-        process.Terminate();
+        if (OperatingSystem.IsWindows())
+            process.Kill();
+        else
+            process.Terminate();
         await process.ExitAsync(CancellationToken.None);
         Assert.Contains("/v1/admin/keys/*** ", process.Errors, StringComparison.Ordinal); // ASP.NET did log requests
         Assert.Contains("/v1/admin/tokens/*** ", process.Errors, StringComparison.Ordinal);

@@ -21,6 +21,7 @@ public sealed class HttpConnectionsTests
     [Fact]
     public async Task A_connection_that_was_made_is_answered_however_close_to_the_end()
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems may reset a connection made at the very end");
         var cancellationToken = TestContext.Current.CancellationToken;
         using var connections = new HttpConnections(new PatientTime());
         await using var server = await StartAsync(connections, async response =>

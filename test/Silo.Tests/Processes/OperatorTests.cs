@@ -157,7 +157,7 @@ public sealed class OperatorTests : IDisposable
     public async Task The_files_of_an_embedded_cluster_are_checked_before_they_are_read()
     {
         if (!OperatingSystem.IsLinux())
-            return;
+            throw Xunit.Sdk.SkipException.ForSkip("needs the file modes of Linux");
         Directory.CreateDirectory(_directory["data"]);
         await File.WriteAllTextAsync(_directory["data/embedded.json"], "", Token);
         File.SetUnixFileMode(_directory["data/embedded.json"], UnixFileMode.None);
@@ -172,7 +172,7 @@ public sealed class OperatorTests : IDisposable
     public async Task Paths_that_the_user_may_not_write_are_named_at_the_start()
     {
         if (!OperatingSystem.IsLinux())
-            return;
+            throw Xunit.Sdk.SkipException.ForSkip("needs the file modes of Linux");
         Directory.CreateDirectory(_directory["data/node1/ranges/7"]);
         await File.WriteAllTextAsync(_directory["data/node1/ranges/7/log"], "", Token);
         File.SetUnixFileMode(_directory["data/node1/ranges/7/log"], UnixFileMode.UserRead);
