@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # build-release.sh COMMIT: builds the program of a release from this repository's history, unless artifacts/releases has
 # it already. The last line is its path.
+# For Linux.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 kept=$PWD/artifacts/releases/$1

@@ -9,6 +9,7 @@
 # KEYS (20000) are filled first; a workload such as get:1000 draws from another number. AFTER_MEGABYTES is the memory
 # budget of each node of the second cluster.
 # Needs a Release build of the load tool. Exit codes: 0 done, 1 a request failed, 2 wrong use.
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -7,6 +7,7 @@
 # of the side `disk`, and shared_buffers of PostgreSQL. Gets are medians of ROUNDS (5) rounds of SECS (3) seconds, in
 # turn. Then `disk` takes puts of new keys for MINUTES (10) without a pause, and the others before and after that.
 # BASE_PORT (28100), CONFIGURATION (Release). Needs Debian's postgresql.
+# For Linux.
 set -euo pipefail
 shopt -s inherit_errexit
 

@@ -15,6 +15,7 @@
 # one, as the side `before`.
 # Needs Debian's wrk, postgresql, redis-server, etcd-server, golang-go and golang-etcd-server-dev.
 # Exit codes: 0 done, 2 wrong use, any other: something failed.
+# For Linux.
 set -euo pipefail
 shopt -s inherit_errexit
 

@@ -9,6 +9,7 @@
 # (20) seconds. SIZES (256 16384), SIDES (postgres graindb own redis), BASE_PORT (28800), CONFIGURATION (Release).
 # The Redis provider waits for no replica. Only `own` has TLS between its nodes.
 # Needs Debian's postgresql and redis-server. Exit codes: 0 done, 2 wrong use, any other: something failed.
+# For Linux.
 set -euo pipefail
 
 if [ $# != 1 ] || [ ! -d "$1" ]; then

@@ -7,6 +7,7 @@
 # Takes the files from /usr/share/iso-codes when the package is installed; else installs it (as root), or downloads and
 # unpacks it below artifacts/. ISO_CODES_DIR names a directory that holds them already. Running it again changes nothing
 # but versions. Exit codes: 0 loaded and counted again by scans; 1 not; 2 wrong use; 3 the data set cannot be had here.
+# For Linux. Without apt-get, install iso-codes yourself first.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -12,6 +12,7 @@
 # GRAINDB_HTTP_BASE (8080), GRAINDB_SILO_BASE (11110), GRAINDB_GATEWAY_BASE (30000): node I uses base + I.
 # GRAINDB_READY_SECONDS (60): how long to wait for a node. GRAINDB_BINARY: use this binary instead of building one.
 # Exit codes: 0 done, 1 a node did not do as told, 2 wrong use.
+# For Linux: it needs /proc, setsid and GNU tail.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -194,6 +195,7 @@ down() {
     return $bad
 }
 
+[ "$(uname -s)" = Linux ] || misuse "needs Linux; 'dotnet run --project src/Silo' runs a cluster on any system"
 command=${1:-}
 [ $# -gt 0 ] && shift
 [ $# -le 1 ] || misuse "too many arguments; '$0 help' shows the commands"

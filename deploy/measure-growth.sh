@@ -5,6 +5,7 @@
 #
 # It fills each node with values of 1 KiB, and ends it with kill -9. Then it starts them in turn, ROUNDS (3) times, with
 # their files out of the page cache. MEGABYTES (128) is the memory budget. BASE_PORT (28900), CONFIGURATION (Release).
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -8,6 +8,7 @@
 # had moved, and what was copied. Needs jq. KEYS (1000000), RANGES (16), RATE (1000 puts per second), BASE_PORT (28300).
 # BINARY: see local-cluster.sh.
 # Exit codes: 0 done, 1 the node did not get its share, 2 wrong use.
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

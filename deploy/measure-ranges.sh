@@ -8,6 +8,7 @@
 # anything. RANGES (2000), BASE_PORT (28400).
 # BINARY: see local-cluster.sh.
 # Exit codes: 0 done, 1 a request failed, 2 wrong use.
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

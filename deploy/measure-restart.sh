@@ -15,6 +15,7 @@
 # DATA names a directory that is kept, and used again without filling it when it holds a cluster. BINARY: see
 # local-cluster.sh.
 # Exit codes: 0 done, 1 a node did not come back or a key is missing, 2 wrong use.
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

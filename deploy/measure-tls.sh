@@ -8,6 +8,7 @@
 # membership, and none of that. Clients ask the first node, which leads a third of the keys. Prints medians of ROUNDS
 # (3) rounds of SECS (5) seconds, after WARM (15) seconds. BASE_PORT (28600).
 # Needs wrk. Exit codes: 0 done, 1 a request failed, 2 wrong use.
+# For Linux.
 set -euo pipefail
 
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

@@ -5,6 +5,7 @@
 #   docs/tour.sh [ENDPOINT]     http://localhost:8080 by default
 #
 # It walks over the keyspace `iso` of deploy/load-sample.sh, or, when that is not loaded, over a few records of its own.
+# For Linux.
 set -euo pipefail
 export LC_ALL=C # versions are compared as text
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # installed.sh DIRECTORY: uses the packages there as a new user does. Commands and code come from the READMEs inside
-# the packages; only the server's address differs.
+# the packages; only the server's address and the path for ARTIFACTS differ.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ARTIFACTS=$(cd "$1" && pwd)
@@ -19,6 +19,7 @@ export NuGetAudit=false # as in Directory.Build.props: a feed may have no audit 
 
 blocks() { # package language condition: the blocks of its README whose `text` meets a condition of awk
     unzip -p "$ARTIFACTS/$1".[0-9]*.nupkg '*.md' | sed "s|http://localhost:8080|${database:-}|g" |
+        sed "s|\"ARTIFACTS\"|\"\$ARTIFACTS\"|" |
         awk -v fence="\`\`\`$2" '
         $0 == fence { inside = 1; text = ""; next }
         inside && /^```/ { inside = 0; if ('"$3"') { printf "%s", text; found = 1 } }

@@ -6,6 +6,7 @@
 #   BASE=FILE           keeps the Debian base in that file, and uses it again when it is there. Delete it to get
 #                       Debian's updates
 #   MIRROR=…            where the packages come from, in a form that mmdebstrap takes
+# For Linux.
 set -euo pipefail
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 

@@ -2,6 +2,7 @@
 # restart.sh [options of kubectl]: replaces the pods of graindb.yaml one after the other, so that they take a new image
 # or new settings. It deletes a pod only while all pods say that a node may stop, and waits for that without a limit.
 # You may interrupt it, and run it again.
+# For Linux.
 set -euo pipefail
 kubectl=(kubectl "$@")
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the console in Chromium against three processes: run.sh [tests|pictures|figures|trial]. See README.md.
 # The last line of the tests is `N passed, N failed`. Exit code 77: something is missing, and the last line says what.
+# For Linux.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 

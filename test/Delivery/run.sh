@@ -4,6 +4,7 @@
 # of Debian that apt uses here.
 # The last line is `N passed, N failed`, and the first check that fails ends the run. Exit code 77: something is
 # missing, and the last line says what.
+# For Linux.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 

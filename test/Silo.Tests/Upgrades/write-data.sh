@@ -15,6 +15,7 @@
 # In an archive, `answers.jsonl` is what the release answered to reads, and `written-at` when that was. All API keys,
 # certificates and private keys in it were made for it, and protect nothing. Nodes write the name of their host down:
 # `unshare -nu sh -c 'hostname release; ip link set lo up; write-data.sh ...'` gives them another, and free ports.
+# For Linux.
 set -euo pipefail
 shopt -s nullglob
 
