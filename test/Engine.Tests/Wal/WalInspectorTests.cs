@@ -128,6 +128,6 @@ public sealed class WalInspectorTests
     private (int Problems, string Text) Verify(string directory)
     {
         using var output = new StringWriter();
-        return (WalInspector.Verify(_disk, directory, output), output.ToString());
+        return (WalInspector.Verify(_disk, directory, output), output.ToString().Replace(Path.DirectorySeparatorChar, '/'));
     }
 }
