@@ -31,7 +31,7 @@ public sealed class WindowsCommandTests
 
         var found = CommandSearch.FindOnWindows(name, variables.GetValueOrDefault);
 
-        Assert.Equal(expected is null ? null : Path.GetFullPath(root[expected]), found);
+        Assert.Equal(expected is null ? null : root[expected], found);
     }
 
     [Theory]

@@ -80,7 +80,7 @@ internal sealed class DiskReplica
         [
             .. Disk.ListFiles(Directory)
                 .Where(name => name.EndsWith(".run", StringComparison.Ordinal))
-                .Select(name => $"{Directory}/{name}"),
+                .Select(name => Path.Combine(Directory, name)),
         ];
 
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);

@@ -84,7 +84,7 @@ public sealed class CheckpointTests
             Assert.NotEqual(1ul, log.FirstLsn.Value);
         }
 
-        var path = TestLog.Directory + "/checkpoint-00000000000000000100.ckpt";
+        var path = Path.Combine(TestLog.Directory, "checkpoint-00000000000000000100.ckpt");
         var length = _disk.ReadAll(path).Length;
         for (var offset = 0; offset < length; offset++)
         {

@@ -7,8 +7,8 @@ namespace GrainDb.Engine.Tests.Wal;
 
 public sealed class HardStateTests
 {
-    private const string SlotA = TestLog.Directory + "/hard-state-a";
-    private const string SlotB = TestLog.Directory + "/hard-state-b";
+    private static readonly string SlotA = Path.Combine(TestLog.Directory, "hard-state-a");
+    private static readonly string SlotB = Path.Combine(TestLog.Directory, "hard-state-b");
 
     [Fact]
     public void There_is_no_state_before_the_first_write()

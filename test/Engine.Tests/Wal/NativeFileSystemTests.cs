@@ -25,7 +25,7 @@ public sealed class NativeFileSystemTests : IDisposable
     public void Only_the_owner_can_use_new_files_and_directories()
     {
         if (OperatingSystem.IsWindows())
-            return;
+            throw Xunit.Sdk.SkipException.ForSkip("needs the file modes of Unix");
         var inner = Path.Combine(_directory, "backups");
         DurableDirectory.Create(_files, inner);
         _files.Create(Path.Combine(inner, "file")).Dispose();
@@ -193,7 +193,7 @@ public sealed class NativeFileSystemTests : IDisposable
     [Fact]
     public void Another_process_that_holds_the_directory_is_noticed_and_its_end_too()
     {
-        Assert.SkipUnless(File.Exists("/usr/bin/flock"), "needs flock(1)");
+        Assert.SkipUnless(OperatingSystem.IsLinux() && File.Exists("/usr/bin/flock"), "needs flock(1)");
         DurableDirectory.Create(_files, _directory);
 
         // Says "held" when it has the lock, and keeps it until its input ends.

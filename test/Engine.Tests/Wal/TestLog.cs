@@ -115,6 +115,6 @@ internal static class TestLog
         [
             .. disk.ListFiles(Directory)
                 .Where(f => f.StartsWith("wal-", StringComparison.Ordinal))
-                .Select(f => Directory + "/" + f),
+                .Select(f => Path.Combine(Directory, f)),
         ];
 }
