@@ -16,7 +16,7 @@ internal static class BatchFile
 
     public static bool Is(string path) => Path.GetExtension(path).ToUpperInvariant() is ".BAT" or ".CMD";
 
-    /// <summary>/d leaves out AutoRun commands, /v:off keeps a ! as text, and /s removes only the outer quotes.</summary>
+    /// <summary>/d leaves out AutoRun, /v:off keeps a ! as text, and /s removes only the outer quotes.</summary>
     public static ProcessStartInfo StartInfo(string path, IEnumerable<string> arguments) =>
         new(
             Path.Combine(Environment.SystemDirectory, "cmd.exe"),

@@ -128,6 +128,9 @@ public sealed class WalInspectorTests
     private (int Problems, string Text) Verify(string directory)
     {
         using var output = new StringWriter();
-        return (WalInspector.Verify(_disk, directory, output), output.ToString().Replace(Path.DirectorySeparatorChar, '/'));
+        return (
+            WalInspector.Verify(_disk, directory, output),
+            output.ToString().Replace(Path.DirectorySeparatorChar, '/')
+        );
     }
 }
