@@ -212,6 +212,7 @@ public sealed class MendingTests
     [Fact]
     public void A_lack_of_descriptors_fails_a_flush_or_a_checkpoint_and_breaks_nothing()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "only Unix has this error");
         var replica = WithFortyKeys();
         replica.Write(2, RangeRig.Put("new", "v"));
         foreach (var name in (string[])["run-", "checkpoint-"])
