@@ -8,6 +8,12 @@
 # The work `bare` is TryUpdateAsync without grains. Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM
 # (20) seconds. SIZES (256 16384), SIDES (postgres graindb own redis), BASE_PORT (28800), CONFIGURATION (Release).
 # The Redis provider waits for no replica. Only `own` has TLS between its nodes.
+#
+#   EVENTS='10 100000' deploy/compare-providers.sh ORLEANS/src/AdoNet
+#
+# measures instead how fast one caller appends to a JournaledGrain that has so many events. PostgreSQL and Redis have
+# Orleans' LogStorage. The defaults are then 3 rounds of 2 seconds after 4, and no side `redis`.
+#
 # Needs Debian's postgresql and redis-server. Exit codes: 0 done, 2 wrong use, any other: something failed.
 # For Linux.
 set -euo pipefail
@@ -20,6 +26,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 graindb=$repository/src/Silo/bin/${CONFIGURATION:-Release}/net10.0/graindb
 app=$repository/test/Tools/OrleansApp/bin/${CONFIGURATION:-Release}/net10.0/GrainDb.OrleansApp
 base=${BASE_PORT:-28800}
+[ -z "${EVENTS:-}" ] || : "${SIDES:=postgres graindb own}" "${ROUNDS:=3}" "${SECS:=2}" "${WARM:=4}"
 read -ra sides <<<"${SIDES:-postgres graindb own redis}"
 # shellcheck source=deploy/compare/peers.sh
 . "$repository/deploy/compare/peers.sh"
@@ -29,7 +36,7 @@ port=$((base + 20))
 start_silo() { # side settings...
     port=$((port + 2))
     start "$1-silo" "$app" "ContentRoot=${app%/*}" "Provider=$1" "Urls=http://127.0.0.1:$port" \
-        SiloPort=$((port + 1)) "${@:2}"
+        SiloPort=$((port + 1)) ${EVENTS:+"Events=true"} "${@:2}"
     await curl -fs "http://127.0.0.1:$port/ready"
     silos[$1]+=" http://127.0.0.1:$port"
 }
@@ -76,6 +83,27 @@ drive() { # side work [seconds]: prints calls a second, and microseconds of silo
     awk -v silo=$(($(microseconds "$1-silo") - silo)) -v server=$(($(microseconds "$1") - server)) '
         { calls += $1; rate += $2 } END { printf "%d %d %d\n", rate, silo / calls, server / calls }' "$scratch/report"
 }
+
+append() { # side events seconds: prints appends a second at the side's first silo
+    local silo
+    read -r silo _ <<<"${silos[$1]}"
+    curl --fail --no-progress-meter -X POST "$silo/appends?events=$2&seconds=$3" ||
+        { tail -n 3 "$scratch/$1-silo.log" >&2; exit 1; }
+}
+
+if [ -n "${EVENTS:-}" ]; then
+    cases=()
+    for events in $EVENTS; do cases+=("${sides[@]/%/ $events}"); done
+    for each in "${cases[@]}"; do append "${each% *}" "${each#* }" "$WARM" >/dev/null; done
+    [ -z "${silos[postgres]:-}" ] || sql -c 'VACUUM ANALYZE'
+    for round in $(seq "$ROUNDS"); do
+        mapfile -t turns < <(rotated "$round" "${cases[@]}")
+        for each in "${turns[@]}"; do append "${each% *}" "${each#* }" "$SECS" >>"$scratch/$each"; done
+    done
+    echo "side events: appends a second (in each round)"
+    for each in "${cases[@]}"; do echo "$each: $(median "$scratch/$each" 1) ($(xargs <"$scratch/$each"))"; done
+    exit
+fi
 
 echo "bytes side work: a second, silo µs, server µs, ratio to ${sides[0]}"
 warm=${WARM:-20}

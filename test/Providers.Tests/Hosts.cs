@@ -118,6 +118,9 @@ public sealed class Hosts : IAsyncLifetime
                         .AddMemoryStreams("memory")
                         .AddLogStorageBasedLogConsistencyProvider()
                         .AddStateStorageBasedLogConsistencyProvider()
+                        .AddGrainDbEventStorage("rows", options =>
+                            (options.ConnectionString, options.SnapshotEvery) = (connection, 0)
+                        )
                         .UseTransactions()
                         .Configure<TransactionalStateOptions>(options =>
                             options.LockTimeout = options.PrepareTimeout = Hanging.Limit

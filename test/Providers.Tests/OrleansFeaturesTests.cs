@@ -38,7 +38,7 @@ public sealed class OrleansFeaturesTests(Hosts hosts)
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task Journaled_grains_keep_their_events(Way way)
     {
-        foreach (var kind in new[] { typeof(LogDiary), typeof(StateDiary) })
+        foreach (var kind in new[] { typeof(LogDiary), typeof(StateDiary), typeof(RowDiary) })
         {
             var diary = hosts[way].GetRequiredService<IGrainFactory>().GetGrain<IDiary>(NewName(), kind.FullName);
             await diary.AddAndLeaveAsync(" one");
@@ -114,3 +114,6 @@ public sealed class LogDiary : Diary;
 
 [LogConsistencyProvider(ProviderName = "StateStorage")]
 public sealed class StateDiary : Diary;
+
+[LogConsistencyProvider(ProviderName = "rows")]
+public sealed class RowDiary : Diary;

@@ -96,6 +96,17 @@ public sealed class RegistrationTests(Hosts hosts)
             silo.UseGrainDbProviders(hosts.Connection)
                 .AddGrainDbGrainStorageAsDefault(options => options.MigrateFrom = "gone")
         );
+        await RefusedAsync("event storage 'e': it has no ConnectionString", silo =>
+            silo.UseGrainDbProviders(hosts.Connection).AddGrainDbEventStorage("e")
+        );
+        await RefusedAsync("event storage 'e': MigrateFrom is 'gone'", silo =>
+            silo.UseGrainDbProviders(hosts.Connection)
+                .AddGrainDbEventStorage("e", options => options.MigrateFrom = "gone")
+        );
+        await RefusedAsync("SnapshotEvery is -1", silo =>
+            silo.UseGrainDbProviders(hosts.Connection)
+                .AddGrainDbEventStorage("e", options => options.SnapshotEvery = -1)
+        );
         await RefusedAsync("Migrate needs another", silo =>
             silo.UseGrainDbProviders(hosts.Connection).UseGrainDbReminderService(options => options.Migrate = true)
         );

@@ -1,3 +1,4 @@
+using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
 using Orleans.Storage;
 using Xunit;
@@ -6,7 +7,7 @@ namespace GrainDb.Providers.Tests.Operations;
 
 /// <summary>
 /// A silo with its membership table, states, reminders and streams in one database. Each of its grains writes its state
-/// together with an event, for a subscriber that a test can stop.
+/// together with an event, for a subscriber that a test can stop. Beside each, a journaled grain keeps the same texts.
 /// </summary>
 internal sealed class Application : IAsyncDisposable
 {
@@ -18,6 +19,7 @@ internal sealed class Application : IAsyncDisposable
         "orleans-state",
         "orleans-reminders",
         "orleans-streams",
+        "orleans-events",
     ];
 
     public static readonly string[] Grains = TestStream.Numbers(12);
@@ -36,6 +38,8 @@ internal sealed class Application : IAsyncDisposable
                 Build(
                     silo =>
                         silo.UseGrainDbProviders(connection)
+                            .AddGrainDbEventStorageAsDefault(connection)
+                            .AddGrainDbEventStorageAsDefault(options => options.SnapshotEvery = 2)
                             .AddTestStreams("events", connection)
                             .AddGrainDbStreams("events", options =>
                                 options.Times = options.Times with { Rescan = TimeSpan.FromSeconds(3) }
@@ -46,6 +50,8 @@ internal sealed class Application : IAsyncDisposable
         );
 
     public INoteGrain Grain(string key) => _silo.Grains.GetGrain<INoteGrain>(key);
+
+    public ILedger Ledger(string key) => _silo.Grains.GetGrain<ILedger>(key);
 
     public Task SetUpAsync() =>
         ForAllAsync(async key =>
@@ -64,8 +70,10 @@ internal sealed class Application : IAsyncDisposable
 
     /// <summary>A grain whose write fails reads its state, as the README tells it to.</summary>
     public Task PublishAsync(string text) =>
-        ForAllAsync(key =>
-            UntilAsync(async () =>
+        ForAllAsync(async key =>
+        {
+            await Ledger(key).AddAsync(text);
+            await UntilAsync(async () =>
             {
                 try
                 {
@@ -78,8 +86,8 @@ internal sealed class Application : IAsyncDisposable
                 {
                     return false;
                 }
-            })
-        );
+            });
+        });
 
     /// <summary>The subscribers get exactly these events next, some perhaps twice.</summary>
     public Task AssertHeardAsync(params string[] events) =>
@@ -94,6 +102,8 @@ internal sealed class Application : IAsyncDisposable
     public Task AssertStatesAsync(string text) =>
         ForAllAsync(async key => Assert.Equal(text, await Grain(key).ReadAsync()));
 
+    public Task AssertLedgersAsync(params string[] texts) => ForAllAsync(key => Ledger(key).AssertHasAsync(texts));
+
     public Task AssertRemindersFireAsync() => ForAllAsync(key => Heard.TakeAsync(key, Heard[key].Reader.Count + 1));
 
     /// <summary>Waits until no event is stored, and forgets those that came twice.</summary>
@@ -104,7 +114,7 @@ internal sealed class Application : IAsyncDisposable
             await Heard.TakeAsync(SubscriberOf(key), Heard[SubscriberOf(key)].Reader.Count);
         });
 
-    /// <summary>All four providers serve, and the subscribers get what has waited before the new event.</summary>
+    /// <summary>All providers serve, and the subscribers get what has waited before the new event.</summary>
     public async Task AssertWorksAsync(params string[] events)
     {
         StopSubscribers(false);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
 using GrainDb.Grains.Hosting;
+using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
 using GrainDb.Testing;
 using Orleans.Storage;
@@ -10,7 +11,7 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests.Operations;
 
-/// <summary>States, reminders, streams and the membership table, while an operator works on their database.</summary>
+/// <summary>All providers of an application, while an operator works on their database.</summary>
 public sealed class OperationTests
 {
     private const string Jobs = "admin/backups/jobs";
@@ -54,12 +55,22 @@ public sealed class OperationTests
             FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
         foreach (var range in await first.RangesAsync("keyspace=orleans-state"))
             FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
+        foreach (var range in await first.RangesAsync("keyspace=orleans-events"))
+            FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
         await database.RestartAsync(damaged);
         await UntilAsync(async () => (await first.RangesAsync("unhealthy=true")).Count == 0);
 
         // Now every majority needs the replicas that were damaged.
         await database.KillAsync(database.Nodes[2]);
         await application.AssertWorksAsync("before the damage", "after the damage");
+        await application.AssertLedgersAsync(
+            "at first",
+            "before the split",
+            "during the drain",
+            "after the drain",
+            "before the damage",
+            "after the damage"
+        );
 
         static string[] SplitsOf(string keyspace) =>
             keyspace switch
@@ -67,6 +78,7 @@ public sealed class OperationTests
                 "orleans-members" => ["shop/default/silo/", "shop/default/version"],
                 "orleans-state" => ["shop/note/5", "shop/pubsub"],
                 "orleans-reminders" => ["shop/8"],
+                "orleans-events" => ["shop/ledger/1/e/0000000003", "shop/ledger/1/head", "shop/ledger/5/snapshot"],
                 _ => ["shop/events/4/", "shop/events/claims/"],
             };
     }
@@ -97,6 +109,7 @@ public sealed class OperationTests
         await application.AssertHeardAsync("early", "kept");
         await application.DrainedAsync();
         await application.Grain("1").WriteAsync("lost");
+        await application.Ledger("1").AddAsync("lost");
         await database.KillAsync(eu);
         var preview = await PreviewAsync();
         await us.RunAsync(
@@ -112,10 +125,12 @@ public sealed class OperationTests
         );
 
         await Assert.ThrowsAsync<InconsistentStateException>(() => application.Grain("1").WriteAsync("on a lost one"));
+        await Assert.ThrowsAsync<InconsistentStateException>(() => application.Ledger("1").AddAsync("on a lost one"));
         await application.AssertStatesAsync("kept");
         await application.AssertHeardAsync("early", "kept");
         await application.DrainedAsync();
         await application.AssertWorksAsync("in us");
+        await application.AssertLedgersAsync("in eu", "early", "kept", "in us");
 
         Task<JsonNode> PreviewAsync() =>
             us.AskAsync(HttpMethod.Post, "regions/eu/failover", """{"mode":"forced","to":"us"}""");
@@ -147,6 +162,7 @@ public sealed class OperationTests
         );
 
         await application.AssertWorksAsync("before the loss", "after the recovery");
+        await application.AssertLedgersAsync("at first", "before the loss", "after the recovery");
     }
 
     [LongFact]
@@ -173,6 +189,7 @@ public sealed class OperationTests
         await using var application = await Application.StartAsync(Operator.ConnectionTo(database.Nodes));
         await application.AssertStatesAsync("waiting");
         await application.AssertWorksAsync("waiting", "after the restore");
+        await application.AssertLedgersAsync("delivered", "waiting", "after the restore");
 
         async Task<GrainDbCluster> StartAsync()
         {
@@ -207,10 +224,15 @@ public sealed class OperationTests
         await application.AssertRemindersFireAsync();
         application.StopSubscribers(false);
         await application.AssertHeardAsync("waiting");
+        var append = application.Ledger("large").AddAsync(large);
+        await application.Services.GetRequiredService<Logged>().AwaitAsync(9720, "ledger/large");
 
         disk.Free();
+        await append;
+        await application.Ledger("large").AssertHasAsync(large);
         await application.DrainedAsync();
         await application.AssertWorksAsync("with room");
+        await application.AssertLedgersAsync("at first", "waiting", "with room");
     }
 
     /// <summary>In the middle of a replica's log, so that whole records follow it.</summary>

@@ -20,6 +20,7 @@ public sealed class FolderTests
     [InlineData("Membership")]
     [InlineData("Orleans")]
     [InlineData("Streaming")]
+    [InlineData("EventSourcing")]
     public void Each_folder_uses_only_those_that_the_architecture_lists_below_it(string project)
     {
         var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));
@@ -27,7 +28,7 @@ public sealed class FolderTests
 
         Assert.NotEmpty(uses.All);
         // A library's public types lie in its root for their namespace. They use its folders, which use them.
-        if (project is not ("Client" or "Orleans" or "Streaming"))
+        if (project is not ("Client" or "Orleans" or "Streaming" or "EventSourcing"))
             Assert.True(uses.FindCycle() is [], string.Join('\n', uses.FindCycle()));
         Assert.Equal(uses.Folders.Order(StringComparer.Ordinal), rows.Keys.Order(StringComparer.Ordinal));
         string[] upwards =

@@ -13,6 +13,7 @@ internal sealed class Load(IGrainFactory grains, IConfiguration settings) : IDis
 
     private readonly Lazy<GrainDbClient> _client = new(() => new(settings["Connection"]!));
     private readonly ConcurrentDictionary<string, string> _versions = new();
+    private readonly ConcurrentDictionary<int, int> _accountOfLength = new();
 
     /// <summary>
     /// Returns the number of calls and their rate. Without <paramref name="seconds"/> it calls each grain once.
@@ -47,6 +48,30 @@ internal sealed class Load(IGrainFactory grains, IConfiguration settings) : IDis
                 })
         );
         return $"{counts.Sum()} {counts.Sum() / clock.Elapsed.TotalSeconds:0}\n";
+    }
+
+    /// <summary>
+    /// One caller appends single events to a log of that length, and to a new one when it has doubled. Returns their
+    /// rate. The time for filling a log does not count.
+    /// </summary>
+    public async Task<string> AppendAsync(int events, int seconds)
+    {
+        Activity.Current = null;
+        var (clock, count) = (new Stopwatch(), 0);
+        while (clock.Elapsed.TotalSeconds < seconds)
+        {
+            var account = grains.GetGrain<IAccount>($"{events}-{_accountOfLength.GetOrAdd(events, 0)}");
+            await account.FillAsync(events);
+            clock.Start();
+            var length = 0;
+            for (; length < 2 * events && clock.Elapsed.TotalSeconds < seconds; count++)
+                length = await account.DepositAsync(1, times: 1);
+            clock.Stop();
+            if (length >= 2 * events)
+                _accountOfLength[events]++;
+        }
+
+        return $"{count / clock.Elapsed.TotalSeconds:0.0}\n";
     }
 
     public void Dispose()

@@ -30,11 +30,18 @@ builder.UseOrleans(silo =>
             ),
         _ => throw new InvalidOperationException("--Provider must be own, graindb, postgres or redis"),
     };
+    var hasEvents = settings.GetValue<bool>("Events");
+    if (settings["Provider"] is "postgres" or "redis")
+        silo.AddLogStorageBasedLogConsistencyProviderAsDefault();
+    else if (hasEvents)
+        silo.AddGrainDbEventStorageAsDefault(options => options.ConnectionString = connection)
+            .AddGrainDbEventStorageAsDefault(settings.Bind);
     if (!settings.GetValue<bool>("Faults"))
         return;
 
-    silo.AddGrainDbStreams(Counter.Streams, options => options.ConnectionString = connection)
-        .Configure<ReminderOptions>(options =>
+    if (!hasEvents)
+        silo.AddGrainDbStreams(Counter.Streams, options => options.ConnectionString = connection);
+    silo.Configure<ReminderOptions>(options =>
             (options.MinimumReminderPeriod, options.RefreshReminderListPeriod) = (
                 Counter.Period,
                 TimeSpan.FromMinutes(1)
@@ -84,8 +91,13 @@ app.MapPost("/subscribers/{id}/join", (string id, string stream, int seed, int b
 app.MapPost("/subscribers/{id}/leave", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).LeaveAsync()));
 app.MapGet("/subscribers/{id}", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).ReadAsync()));
 app.MapGet("/skipped", (CancellationToken aborted) => ListSkippedAsync(app.Services, aborted));
+app.MapPost("/accounts/{id}/{amount:long}", (string id, long amount, int times) =>
+    AnswerAsync(grains.GetGrain<IAccount>(id).DepositAsync(amount, times))
+);
+app.MapGet("/accounts/{id}", (string id) => AnswerAsync(grains.GetGrain<IAccount>(id).ReadAsync()));
 using var load = new Load(grains, settings);
 app.MapPost("/load/{work}", load.RunAsync);
+app.MapPost("/appends", load.AppendAsync);
 await app.RunAsync();
 
 static async Task<Dictionary<string, List<long>>> ListSkippedAsync(IServiceProvider silo, CancellationToken aborted)

@@ -1,0 +1,29 @@
+using Orleans.Storage;
+
+namespace GrainDb.Providers;
+
+/// <summary>Settings of an event storage. Its keyspace is <c>orleans-events</c> by default.</summary>
+public sealed class GrainDbEventStorageOptions()
+    : GrainDbProviderOptions("orleans-events"),
+        IStorageProviderSerializerOptions
+{
+    /// <summary>
+    /// After how many events a grain stores its state as a snapshot: 1 000 by default. With 0, grains neither write
+    /// nor read snapshots.
+    /// </summary>
+    public int SnapshotEvery { get; set; } = 1000;
+
+    /// <summary>
+    /// Grains ignore the snapshots of any other version. Change it when the same events must give another state.
+    /// </summary>
+    public int SnapshotVersion { get; set; }
+
+    /// <summary>Turns events and snapshots into bytes. By default it is that of the silo, which writes JSON.</summary>
+    public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+
+    /// <summary>
+    /// The name of the grain storage in which Orleans' <c>LogStorage</c> has kept the events. A grain copies its log
+    /// from there at its first activation. Nobody may write to those logs any more.
+    /// </summary>
+    public string? MigrateFrom { get; set; }
+}

@@ -1,0 +1,99 @@
+using System.Globalization;
+using GrainDb.Client;
+using GrainDb.Providers.Journals;
+using GrainDb.Providers.Storage;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Providers.Views;
+
+internal sealed record Snapshot<TView>(TView State, Position Position);
+
+/// <summary>The snapshots of one activation. They only save time, so a doubtful one is skipped with a warning.</summary>
+internal sealed class Snapshots<TView>(
+    Journal journal,
+    StateFormat format,
+    GrainDbEventStorageOptions options,
+    ILogger logger
+)
+    where TView : class
+{
+    private const string Events = "events";
+    private const string Version = "version";
+
+    /// <summary>The events of the last snapshot that was read, written or skipped.</summary>
+    private int _lastCount;
+
+    /// <summary>An append waits for this, or it would break the snapshot's condition. It never fails.</summary>
+    public Task Written { get; private set; } = Task.CompletedTask;
+
+    /// <summary>The grain's code has thrown at an event. A snapshot would outlast the mending of that code.</summary>
+    public bool StateLacksEvent { get; set; }
+
+    public void Reset() => (_lastCount, StateLacksEvent) = (0, false);
+
+    public async Task<Snapshot<TView>?> ReadAsync()
+    {
+        if (options.SnapshotEvery == 0 || await journal.ReadSnapshotAsync() is not { Value: var value })
+            return null;
+        try
+        {
+            if (NumberOf(value, Version) != options.SnapshotVersion)
+                return null;
+            _lastCount = NumberOf(value, Events);
+            return new(
+                format.Decode<TView>(value) ?? throw new InvalidDataException("It is null."),
+                new(_lastCount, value.Parameter(MediaParameters.AppendId))
+            );
+        }
+        catch (Exception exception)
+        {
+            Reject(exception.Message);
+            return null;
+        }
+    }
+
+    public void Reject(string reason)
+    {
+        logger.SnapshotNotRead(journal.Grain, reason);
+        Reset();
+    }
+
+    /// <summary>The state may change as soon as this returns.</summary>
+    public void WriteIfDue(TView state, Head head)
+    {
+        if (options.SnapshotEvery == 0 || head.End.Count - _lastCount < options.SnapshotEvery)
+            return;
+        _lastCount = head.End.Count;
+        Written = WriteAsync(state, head);
+    }
+
+    private static int NumberOf(Blob value, string name) =>
+        int.Parse(value.Parameter(name), CultureInfo.InvariantCulture);
+
+    private async Task WriteAsync(TView state, Head head)
+    {
+        Blob value = default;
+        try
+        {
+            value = format.Encode(state);
+            if (StateLacksEvent)
+                Skip("Its code has thrown at an event.");
+            else if (StateComparison.FindDifference(state, format.Decode<TView>(value)) is { } member)
+                Skip($"The serializer does not restore {member}.");
+            else
+                await journal.WriteSnapshotAsync(
+                    head,
+                    value
+                        .With(Events, head.End.Count)
+                        .With(MediaParameters.AppendId, head.End.AppendId)
+                        .With(Version, options.SnapshotVersion)
+                );
+        }
+        catch (Exception exception)
+        {
+            Skip(exception.Message);
+        }
+
+        void Skip(string reason) => logger.SnapshotNotWritten(journal.Grain, value.Bytes.Length, reason);
+    }
+}
