@@ -104,6 +104,7 @@ internal sealed class Journal(RowTable table, GrainId grain)
         catch (GrainDbStorageException exception)
             when (exception is { IsTemporary: false, Outcome: Outcome.NotApplied })
         {
+            // The caller must not take the log for untouched.
             throw new GrainDbStorageException(
                 exception.Code,
                 Outcome.Unknown,
@@ -114,7 +115,7 @@ internal sealed class Journal(RowTable table, GrainId grain)
         return new(Position.Start, version);
     }
 
-    /// <summary>Copies an old log unless this one has begun. The head comes last, so a copy counts only whole.</summary>
+    /// <summary>Copies an old log unless this one has begun. The head comes last: no half copy counts.</summary>
     public async Task MigrateAsync(Func<Task<IEnumerable<Blob>>> readOld)
     {
         if (await GetAsync(HeadKey) is not null)

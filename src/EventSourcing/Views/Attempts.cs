@@ -18,17 +18,10 @@ internal sealed class Attempts(
     CancellationToken stopping
 )
 {
-    private bool _isActive;
+    private bool _hasSucceeded;
 
     /// <summary>Why the activation ends. Once it is set, no work runs.</summary>
     public Exception? Failure { get; private set; }
-
-    /// <summary>Until now a failure fails the activation itself, which gives its caller the reason.</summary>
-    public void Activated()
-    {
-        ThrowIfFailed();
-        _isActive = true;
-    }
 
     public void ThrowIfFailed()
     {
@@ -46,6 +39,7 @@ internal sealed class Attempts(
             try
             {
                 await work();
+                _hasSucceeded = true;
                 issue.Resolve(listener, services);
                 return;
             }
@@ -59,11 +53,7 @@ internal sealed class Attempts(
             {
                 Failure = ForCaller(exception, mayHaveWritten);
                 logger.GivingUp(Failure.Message, exception);
-                if (_isActive)
-                    grain.Deactivate(
-                        new(DeactivationReasonCode.ApplicationRequested, Failure.Message),
-                        CancellationToken.None
-                    );
+                grain.Deactivate(ReasonOf(Failure), CancellationToken.None);
                 throw Failure;
             }
 
@@ -86,6 +76,13 @@ internal sealed class Attempts(
             _ => new OrleansException(message),
         };
     }
+
+    /// <summary>
+    /// Orleans gives a reason's exception to the calls that wait, and without one passes them to the next activation.
+    /// That would be in vain if the log cannot even be read.
+    /// </summary>
+    private DeactivationReason ReasonOf(Exception failure) =>
+        new(DeactivationReasonCode.ApplicationError, _hasSucceeded ? null : failure, failure.Message);
 
     private bool CanRepeat(GrainDbStorageException exception) =>
         (exception.IsTemporary || exception.Outcome != Outcome.NotApplied)

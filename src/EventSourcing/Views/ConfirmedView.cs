@@ -29,12 +29,11 @@ internal sealed class ConfirmedView<TView, TEvent>(
 
     public int Count => _head.End.Count;
 
-    public Task SnapshotWritten => snapshots.Written;
-
     public Blob Encode(TEvent raised) => format.Encode(raised);
 
     public async Task RefreshAsync()
     {
+        await snapshots.Written;
         if (Count == 0)
         {
             await LoadAsync();

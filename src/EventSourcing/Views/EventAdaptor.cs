@@ -55,19 +55,6 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
     }
 
-    public override Task PostOnActivate()
-    {
-        attempts.Activated();
-        return base.PostOnActivate();
-    }
-
-    public override async Task PostOnDeactivate()
-    {
-        if (attempts.Failure is null)
-            await base.PostOnDeactivate();
-        await view.SnapshotWritten;
-    }
-
     protected override void InitializeConfirmedView(TView initialstate) => view.State = initialstate;
 
     protected override TView LastConfirmedView() => view.State;

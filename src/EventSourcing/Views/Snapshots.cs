@@ -8,7 +8,7 @@ namespace GrainDb.Providers.Views;
 
 internal sealed record Snapshot<TView>(TView State, Position Position);
 
-/// <summary>The snapshots of one activation. They only save time, so a doubtful one is skipped with a warning.</summary>
+/// <summary>An activation's snapshots. They only save time, so a doubtful one is skipped with a warning.</summary>
 internal sealed class Snapshots<TView>(
     Journal journal,
     StateFormat format,
@@ -23,7 +23,7 @@ internal sealed class Snapshots<TView>(
     /// <summary>The events of the last snapshot that was read, written or skipped.</summary>
     private int _lastCount;
 
-    /// <summary>An append waits for this, or it would break the snapshot's condition. It never fails.</summary>
+    /// <summary>The view waits for this before it moves on, or an append would break its condition.</summary>
     public Task Written { get; private set; } = Task.CompletedTask;
 
     /// <summary>The grain's code has thrown at an event. A snapshot would outlast the mending of that code.</summary>

@@ -120,13 +120,14 @@ public sealed class AppendTests(EventSilos silos)
     {
         var ledger = silos.NewLedger(way);
         var large = new string('x', 1_100_000);
+        var tooMany = way == Way.Network ? 7280 : 10_000;
         await ledger.AddAsync("before");
 
         await ledger.AddAndLeaveAsync(large);
         await silos.LoggedAsync(way, 9721, ledger, "An event of 1100");
         await RefusedAsync(() => ledger.AddAsync("with it", large), "value_too_large", "the largest of 1100");
         await RefusedAsync(() => ledger.TryAddAsync(large), "value_too_large", "An event of 1100");
-        await RefusedAsync(() => ledger.AddAsync(TestStream.Numbers(7280)), "txn_too_large", "7280 events");
+        await RefusedAsync(() => ledger.AddAsync(TestStream.Numbers(tooMany)), "txn_too_large", $"{tooMany} events");
 
         await ledger.AddAsync("after");
         await ledger.AssertHasAsync("before", "after");

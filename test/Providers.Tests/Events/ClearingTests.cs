@@ -29,6 +29,7 @@ public sealed class ClearingTests(EventSilos silos)
         await ledger.AddAsync("a", "b");
         silos.Database(way).Next.Enqueue(send => send());
         silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
+        silos.Database(way).Next.Enqueue(_ => throw FaultyRows.Forbidden);
         var failure = await Assert.ThrowsAsync<GrainDbStorageException>(ledger.ClearAsync);
 
         Assert.Equal(Client.Outcome.Unknown, failure.Outcome);

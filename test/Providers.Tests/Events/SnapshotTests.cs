@@ -77,7 +77,7 @@ public sealed class SnapshotTests(EventSilos silos)
         await ledger.AddAsync(Enough);
         var withTen = await RowsOfActivationAndAppendAsync();
 
-        // The most that one call can raise, and then more than one transaction takes.
+        // The most that one call can raise over HTTP, and then more than one transaction takes.
         await ledger.AddAsync(TestStream.Numbers(7279));
         Assert.Equal(100_000, await ledger.AddSinglyAsync(TestStream.Numbers(100_000 - 7290)));
 

@@ -17,7 +17,7 @@ public sealed class StateComparisonTests(Hosts hosts)
         var cycle = new Box<object>();
         cycle.Value = cycle;
 
-        Assert.Null(DifferenceOf((time, new DateTimeOffset(time), Guid.NewGuid(), 0.1, Way.OwnNode, new Uri("a:b"))));
+        Assert.Null(DifferenceOf((time, new DateTimeOffset(time), Guid.NewGuid(), 0.1, Way.OwnNode, new Uri("urn:b"))));
         Assert.Null(DifferenceOf((shrunk, new HashSet<int> { 2, 1 }, new byte[3], ImmutableList.Create("a"))));
         Assert.Null(
             DifferenceOf(new ConcurrentDictionary<string, int>(Enumerable.Range(0, 99).ToDictionary(each => $"{each}")))
