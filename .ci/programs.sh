@@ -70,3 +70,30 @@ restart_database() { # program: starts it on the address and the data of the las
     start database "$1" --http "$database" --data "$data"
     await database 'graindb ready ' 3
 }
+
+await_page() { # name url pattern: waits until the program serves a page with the pattern
+    local until=$((SECONDS + hanging_seconds))
+    until curl -fsS --max-time 30 "$2" >"$scratch/page.log" 2>&1 && grep -q -- "$3" "$scratch/page.log"; do
+        kill -0 "${pids[$1]}" 2>/dev/null || fail "$1 ended before it served $2"
+        [ "$SECONDS" -lt "$until" ] || fail "$2 did not have '$3' within $hanging_seconds s"
+        sleep 0.5
+    done
+}
+
+confine_aspire() { # Aspire then reports to nobody, asks for no update, and finds no container engine of this machine
+    export ASPIRE_CLI_TELEMETRY_OPTOUT=true ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true DOTNET_CLI_TELEMETRY_OPTOUT=1
+    export ASPIRE_VERSION_CHECK_DISABLED=true DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=true
+    export DOCKER_HOST=unix://$scratch/no-engine CONTAINER_HOST=unix://$scratch/no-engine
+}
+
+start_apphost() { # command...: starts it with a home of its own, and sets $dashboard to the address of its dashboard
+    local port
+    take_port
+    dashboard=http://localhost:$port
+    take_port
+    mkdir -p "$scratch/home"
+    start apphost env HOME="$scratch/home" DOTNET_GENERATE_ASPNET_CERTIFICATE=false \
+        ASPNETCORE_URLS="$dashboard" ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL="http://localhost:$port" \
+        ASPIRE_ALLOW_UNSECURED_TRANSPORT=true ASPIRE_DASHBOARD_UNSECURED_ALLOW_ANONYMOUS=true \
+        OTEL_METRIC_EXPORT_INTERVAL=5000 Orleans__Endpoints__AdvertisedIPAddress=127.0.0.1 "$@"
+}

@@ -94,3 +94,19 @@ await auction2 'lot/vase is closed'
 [[ $(ask "$two") == *'"ann","amount":10'*'"winner":"bob"'* ]] || fail "the lot has the wrong bids or winner"
 expect "the states in its history" 4 "$(ask "$two/history" | grep -o '"eTag"' | wc -l)"
 stop auction2
+stop database
+
+unset ConnectionStrings__graindb
+confine_aspire
+dotnet build "$root/samples/Auction.AppHost" # the solution leaves it out
+take_port
+lot=http://localhost:$port/lots/clock
+apphost=("$root/samples/Auction.AppHost/bin/Debug/net10.0/Auction.AppHost" --Port "$port" --DataDirectory "$PWD/lots")
+start_apphost "${apphost[@]}"
+await_page apphost "$lot" '"bids":\[\]'
+ask --fail --retry 60 --retry-delay 1 --retry-all-errors -X PUT "$lot?seconds=3600" # the other silo may still start
+expect "a bid through the AppHost" '"accepted"' "$(bid "$lot" ann 10)"
+stop apphost
+start_apphost "${apphost[@]}"
+await_page apphost "$lot" '"ann","amount":10'
+stop apphost
