@@ -141,6 +141,35 @@ dotnet build --no-restore -warnaserror
 timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "streams fail on Orleans $lowest"
 stop database
 
+echo "--- GrainDb.Aspire.Hosting, after $SECONDS s"
+mkdir -p "$scratch"/house/{AppHost,Silo} && cd "$scratch/house"
+confine_aspire
+take_port
+house=http://localhost:$port
+blocks GrainDb.Aspire.Hosting xml 'text ~ /AppHost.Sdk/' >AppHost/AppHost.csproj
+blocks GrainDb.Aspire.Hosting csharp 'text ~ /DistributedApplication/' | sed "s/5001/$port/" >AppHost/Program.cs
+blocks GrainDb.Aspire.Hosting xml 'text ~ /Sdk.Web/' >Silo/Silo.csproj
+blocks GrainDb.Aspire.Hosting csharp 'text ~ /WebApplication/' >Silo/Program.cs
+type_in GrainDb.Aspire.Hosting dotnet
+for run in 1 2; do
+    start_apphost AppHost/bin/Debug/net10.0/AppHost
+    await_page apphost "$house" 'the door is open'
+    expect "the visits in run $run of the AppHost" "$run" "$(curl -sS -m "$hanging_seconds" -X POST "$house/visits")"
+    await_page apphost "$dashboard/api/telemetry/resources" '"name":"db"[^}]*"hasTraces":true,"hasMetrics":true'
+    stop apphost
+done
+[ -d AppHost/data/db/node3 ] || fail "the AppHost's data is not where the README says"
+
+echo "--- its options and publishing, after $SECONDS s"
+cd "$scratch/house/AppHost"
+sed -i '/Aspire.Hosting.Orleans/{p;s/Orleans/Testing/}; /ProjectReference/d' AppHost.csproj
+cp "$root/.ci/checks/aspire-program.cs.txt" Program.cs
+dotnet build -warnaserror -p:RestoreAdditionalProjectSources="$ARTIFACTS"
+take_port
+start_apphost bin/Debug/net10.0/AppHost "$port"
+await apphost 'all as expected'
+wait "${pids[apphost]}"
+
 echo "--- GrainDb.Orleans on the silo's own disk, after $SECONDS s"
 cd "$scratch/silo"
 take_port
