@@ -127,18 +127,19 @@ restart_database graindb
 visit 2
 stop database
 
-echo "--- GrainDb.Orleans.Streaming on the lowest Orleans, after $SECONDS s"
+echo "--- streams and event sourcing on the lowest Orleans, after $SECONDS s"
 mkdir "$scratch/bell" && cd "$scratch/bell"
-blocks GrainDb.Orleans bash 'text ~ /^dotnet/' | sed 's/package GrainDb.Orleans/&.Streaming/' | bash -eu
+blocks GrainDb.Orleans bash 'text ~ /^dotnet/' |
+    sed '/package GrainDb.Orleans/{s//&.Streaming/p;s/Streaming/EventSourcing/}' | bash -eu
 lowest=$(unzip -p "$ARTIFACTS"/GrainDb.Orleans.Streaming.*.nupkg '*.nuspec' |
     sed -n 's/.*"Microsoft.Orleans.Streaming" version="\[\([^,]*\),.*/\1/p')
 expect "the Orleans that the README's commands restore" "$lowest" \
     "$(sed -n 's|^ *"Microsoft.Orleans.[A-Za-z.]*/\(.*\)": {|\1|p' obj/project.assets.json | sort -u)"
 start_database graindb
 take_port
-cp "$root/.ci/checks/streams-program.cs.txt" Program.cs
+cp "$root/.ci/checks/lowest-orleans-program.cs.txt" Program.cs
 dotnet build --no-restore -warnaserror
-timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "streams fail on Orleans $lowest"
+timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "the bell fails on Orleans $lowest"
 stop database
 
 echo "--- GrainDb.Aspire.Hosting, after $SECONDS s"

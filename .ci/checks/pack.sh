@@ -13,3 +13,9 @@ git -C "$root" diff-tree --patch --binary HEAD "${2:-HEAD}" | git -C "$scratch/c
 (cd "$scratch/clone" && dotnet pack)
 mkdir -p "$1"
 cp "$scratch"/clone/artifacts/*.nupkg "$1"
+
+# Pack says nothing of a project that the solution lacks, or does not build as Release.
+for package in graindb GrainDb.{Client,Server,Testing,Orleans,Orleans.Streaming,Orleans.EventSourcing,Aspire.Hosting}
+do
+    compgen -G "$scratch/clone/artifacts/$package.[0-9]*.nupkg" >/dev/null || { echo "$package is missing"; exit 1; }
+done
