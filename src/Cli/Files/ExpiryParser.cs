@@ -47,7 +47,7 @@ internal sealed class ExpiryParser
                     + "a capital M for the month and y for the year, like d/M/yyyy."
             );
         if (zone is not null && !TimeZoneInfo.TryFindSystemTimeZoneById(zone, out _zone))
-            throw new VerbException($"--time-zone is '{zone}'; it must be a name like UTC or Europe/Berlin.");
+            throw new VerbException($"--time-zone is '{zone}'; it must be a name like UTC or {ExampleZone}.");
         _formats =
         [
             .. (dateFormat is null ? Dates : [dateFormat, .. Dates]).SelectMany(date =>
@@ -55,6 +55,9 @@ internal sealed class ExpiryParser
             ),
         ];
     }
+
+    /// <summary>Without ICU, which the program does not load, Windows knows only its own names.</summary>
+    private static string ExampleZone => OperatingSystem.IsWindows() ? "\"W. Europe Standard Time\"" : "Europe/Berlin";
 
     public DateTimeOffset Parse(string text)
     {
@@ -76,7 +79,7 @@ internal sealed class ExpiryParser
             return new DateTimeOffset(time);
         if (_zone is null)
             throw new VerbException(
-                $"The expiry '{text}' has no time zone. Name one, like --time-zone UTC or Europe/Berlin."
+                $"The expiry '{text}' has no time zone. Name one, like --time-zone UTC or {ExampleZone}."
             );
         return _zone.IsInvalidTime(time) || _zone.IsAmbiguousTime(time)
             ? throw new VerbException(
