@@ -38,7 +38,7 @@ public sealed class LedgerState
 
     public void Apply(Booked booked)
     {
-        ArgumentOutOfRangeException.ThrowIfEqual(booked.Text, "poison");
+        ArgumentOutOfRangeException.ThrowIfEqual(booked.Text, "poison", nameof(booked));
         Secrets += booked.Text == "secret" ? 1 : 0;
         Texts.Add(booked.Text);
     }
