@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Providers;
 using Orleans.Providers.Streams.Common;
+using RunState = Orleans.Configuration.StreamLifecycleOptions.RunState;
 
 namespace GrainDb.Providers.Queues;
 
@@ -10,6 +12,10 @@ namespace GrainDb.Providers.Queues;
 /// </summary>
 internal sealed class AgentRestart(string provider, IServiceProvider host)
 {
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationToken _stopping = host.GetService<IHostApplicationLifetime>()?.ApplicationStopping
+        ?? default;
     private readonly Lock _gate = new();
     private Task _last = Task.CompletedTask;
 
@@ -27,20 +33,30 @@ internal sealed class AgentRestart(string provider, IServiceProvider host)
         // The earlier restart, an operator or the silo's end may have stopped this agent already.
         if (receiver.Stopping.IsCancellationRequested)
             return;
-        await SendAsync(PersistentStreamProviderCommand.StopAgents, log);
-        await SendAsync(PersistentStreamProviderCommand.StartAgents, log);
+        await SwitchAsync(PersistentStreamProviderCommand.StopAgents, RunState.AgentsStopped, log);
+        await SwitchAsync(PersistentStreamProviderCommand.StartAgents, RunState.AgentsStarted, log);
     }
 
-    /// <summary>Orleans runs commands in their order, also after the call of one has timed out.</summary>
-    private async Task SendAsync(PersistentStreamProviderCommand command, QueueLog log)
+    /// <summary>Orleans skips a waiting command when any other arrives, and still reports success.</summary>
+    private async Task SwitchAsync(PersistentStreamProviderCommand command, RunState wanted, QueueLog log)
     {
-        try
+        while (!_stopping.IsCancellationRequested)
         {
-            await host.GetRequiredKeyedService<IControllable>(provider).ExecuteCommand((int)command, arg: null!);
-        }
-        catch (Exception exception)
-        {
-            log.CommandFailed(command, exception.Message);
+            try
+            {
+                await SendAsync(command);
+                if (wanted.Equals(await SendAsync(PersistentStreamProviderCommand.GetAgentsState)))
+                    return;
+            }
+            catch (Exception exception) when (exception is not ObjectDisposedException)
+            {
+                log.Trouble("restart its agent", exception);
+            }
+
+            await Task.Delay(Pause, _stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    private Task<object> SendAsync(PersistentStreamProviderCommand command) =>
+        host.GetRequiredKeyedService<IControllable>(provider).ExecuteCommand((int)command, arg: null!);
 }

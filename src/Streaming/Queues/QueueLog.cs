@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Providers.Streams.Common;
 
 namespace GrainDb.Providers.Queues;
 
@@ -48,13 +47,6 @@ internal sealed partial class QueueLog(string queue, ILogger logger)
         "The subscriber {Subscriber} of the stream {Stream} has missed the skipped event {Id}: {Reason}"
     )]
     public partial void Skipped(GrainId subscriber, StreamId stream, string id, string reason);
-
-    [LoggerMessage(
-        9715,
-        LogLevel.Warning,
-        "Another cluster has taken a queue, so this silo restarts its agents, but {Command} failed: {Reason}"
-    )]
-    public partial void CommandFailed(PersistentStreamProviderCommand command, string reason);
 
     [LoggerMessage(9710, LogLevel.Warning, "The queue {Queue} cannot {Work}, and tries again: {Reason}")]
     private partial void LogTrouble(string queue, string work, string reason);
