@@ -101,8 +101,7 @@ internal sealed class Journal(RowTable table, GrainId grain)
         {
             await DeleteEventsAsync(version);
         }
-        catch (GrainDbStorageException exception)
-            when (exception is { IsTemporary: false, Outcome: Outcome.NotApplied })
+        catch (GrainDbStorageException exception) when (exception.Outcome == Outcome.NotApplied)
         {
             // The caller must not take the log for untouched.
             throw new GrainDbStorageException(

@@ -67,6 +67,12 @@ internal sealed class Attempts(
         var message = $"The log of grain {grain.GrainId}: {cause.Message}";
         return cause switch
         {
+            // The conflict may follow from an earlier attempt.
+            InconsistentStateException when mayHaveWritten => new GrainDbStorageException(
+                "outcome_unknown",
+                Outcome.Unknown,
+                message
+            ),
             InconsistentStateException => cause,
             GrainDbStorageException refusal => new GrainDbStorageException(
                 refusal.Code,

@@ -1,6 +1,7 @@
 using GrainDb.Providers.Journals;
 using Orleans.EventSourcing;
 using Orleans.EventSourcing.Common;
+using Orleans.Storage;
 
 namespace GrainDb.Providers.Views;
 
@@ -8,6 +9,9 @@ internal sealed class Raised<TEvent> : SubmissionEntry<TEvent>
 {
     /// <summary>Numbers the activation's calls that raise events. The events of one call commit together.</summary>
     public long Call { get; init; }
+
+    /// <summary>It was raised while the log was being cleared, so Orleans has dropped it.</summary>
+    public bool IsDropped { get; set; }
 }
 
 /// <summary>Connects Orleans' queue of raised events to the log. Its worker runs one read or write at a time.</summary>
@@ -26,6 +30,7 @@ internal sealed class EventAdaptor<TView, TEvent>(
     where TEvent : class
 {
     private long _calls;
+    private Raised<TEvent>? _newest;
     private bool _isInRange;
     private bool _hasRead;
 
@@ -64,7 +69,7 @@ internal sealed class EventAdaptor<TView, TEvent>(
     protected override Raised<TEvent> MakeSubmissionEntry(TEvent entry)
     {
         attempts.ThrowIfFailed();
-        return new() { Entry = entry, Call = _isInRange ? _calls : ++_calls };
+        return _newest = new() { Entry = entry, Call = _isInRange ? _calls : ++_calls };
     }
 
     protected override Task ReadAsync()
@@ -99,10 +104,14 @@ internal sealed class EventAdaptor<TView, TEvent>(
 
     protected override async Task ClearPrimaryLogAsync(CancellationToken cancellationToken)
     {
+        var before = _calls;
         if (!_hasRead)
             await ReadAsync();
         await RunAsync(view.ClearAsync);
         AnswerConditionalEvents(promise => promise.TrySetResult(false));
+        foreach (var each in GetCurrentBatchOfUpdates())
+            each.IsDropped = each.Call > before;
+        _newest = null;
     }
 
     private void RaiseTogether(IEnumerable<TEvent> entries, Action<TEvent[]> raise)
@@ -129,7 +138,7 @@ internal sealed class EventAdaptor<TView, TEvent>(
     /// <summary>Waits for as many turns of the worker as the events that are raised so far need.</summary>
     private async Task ConfirmAsync(Task turn)
     {
-        var last = _calls;
+        var (last, newest) = (_calls, _newest);
         try
         {
             await turn;
@@ -142,6 +151,10 @@ internal sealed class EventAdaptor<TView, TEvent>(
         }
 
         attempts.ThrowIfFailed();
+        if (newest is { IsDropped: true })
+            throw new InconsistentStateException(
+                $"Grain {Services.GrainId} raised events while its log was being cleared. They are not stored."
+            );
     }
 
     private async Task RunAsync(Func<Task> work)

@@ -12,6 +12,8 @@ internal static class StateComparison
     private const BindingFlags OwnFields =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
+    private static readonly string[] Comparers = ["Comparer", "KeyComparer", "ValueComparer"];
+
     /// <returns>The name of a member that differs, or null.</returns>
     public static string? FindDifference(object state, object? restored)
     {
@@ -49,7 +51,7 @@ internal static class StateComparison
     {
         if (left is not IEnumerable items)
             yield break;
-        if (left.GetType().GetProperty("Comparer") is { } comparer)
+        foreach (var comparer in Comparers.Select(left.GetType().GetProperty).OfType<PropertyInfo>())
             yield return new(comparer.GetValue(left), comparer.GetValue(right), member);
 
         if (left is IDictionary map && right is IDictionary restored)

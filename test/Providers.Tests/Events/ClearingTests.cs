@@ -38,6 +38,47 @@ public sealed class ClearingTests(EventSilos silos)
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task An_event_that_a_clearing_drops_is_not_confirmed(Way way)
+    {
+        var ledger = silos.NewLedger(way);
+        await ledger.AddAsync("a");
+        var adding = Task.CompletedTask;
+        silos
+            .Database(way)
+            .Next.Enqueue(async send =>
+            {
+                adding = Task.Run(() => ledger.AddAsync("late"));
+                await Task.Run(() => UntilAsync(ledger.HasUnconfirmedAsync));
+                return await send();
+            });
+
+        await ledger.ClearAsync();
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => adding);
+        await ledger.AssertHasAsync();
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_clearing_that_has_happened_is_not_reported_as_refused(Way way)
+    {
+        var ledger = silos.NewLedger(way);
+        await ledger.AddAsync("a", "b");
+        silos.Database(way).Next.Enqueue(send => send());
+        silos
+            .Database(way)
+            .Next.Enqueue(async _ =>
+            {
+                await Task.Run(() => silos.Rival(way, ledger).AddAsync("new"));
+                throw FaultyRows.Forbidden;
+            });
+
+        var failure = await Assert.ThrowsAsync<GrainDbStorageException>(ledger.ClearAsync);
+
+        Assert.Equal(Client.Outcome.Unknown, failure.Outcome);
+        await ledger.AssertHasAsync("new");
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task A_slow_clearing_deletes_no_new_event(Way way)
     {
         var ledger = silos.NewLedger(way);

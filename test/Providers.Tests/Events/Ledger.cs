@@ -12,6 +12,7 @@ public interface ILedger : IGrainWithStringKey
     Task AddAndLeaveAsync(string text);
     Task<LedgerView> ReadAsync();
     Task<string[]> ListAsync(int after, int last);
+    Task<bool> HasUnconfirmedAsync();
     Task ClearAsync();
     Task LeaveAsync();
 }
@@ -87,6 +88,8 @@ public sealed class Ledger : JournaledGrain<LedgerState, LedgerEvent>, ILedger
 
     public async Task<string[]> ListAsync(int after, int last) =>
         [.. (await RetrieveConfirmedEvents(after, last)).Select(each => ((Booked)each).Text)];
+
+    public Task<bool> HasUnconfirmedAsync() => Task.FromResult(UnconfirmedEvents.Any());
 
     public Task ClearAsync() => ClearLogAsync();
 

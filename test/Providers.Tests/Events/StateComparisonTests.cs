@@ -25,6 +25,7 @@ public sealed class StateComparisonTests(Hosts hosts)
         Assert.Null(DifferenceOf<LedgerEvent[]>([new Booked("a")]));
         Assert.Null(DifferenceOf(GrainId.Create("a", "b")));
         Assert.Null(DifferenceOf(hosts.Grain<ILedger>(Way.Network)));
+        Assert.Null(DifferenceOf(ImmutableDictionary.Create<string, int>().Add("a", 1)));
         Assert.Null(DifferenceOf(cycle));
     }
 
@@ -37,6 +38,10 @@ public sealed class StateComparisonTests(Hosts hosts)
         Assert.Equal("LedgerState.Secrets", DifferenceOf(new Dictionary<int, LedgerState[]> { [1] = [state] }));
         Assert.Equal("Box`1.Value", DifferenceOf(new Stack<int>([1, 2])));
         Assert.Equal("Box`1.Value", DifferenceOf(new HashSet<string>(StringComparer.OrdinalIgnoreCase)));
+        Assert.Equal(
+            "Box`1.Value",
+            DifferenceOf(ImmutableDictionary.Create<string, int>(StringComparer.OrdinalIgnoreCase))
+        );
         Assert.Equal("Box`1.Value", DifferenceOf<object>(1));
         Assert.Equal("Box`1.Value", DifferenceOf((state.Texts, state.Texts)));
     }
