@@ -12,6 +12,7 @@ public sealed class ClientOutcomesTests : IDisposable
     private static readonly int Kills = Effort.Of(5, 50);
 
     private readonly ConcurrentBag<(ClientWrite Write, string Name, Said Said)> _calls = [];
+    private readonly ConcurrentDictionary<int, Task> _preparations = [];
     private readonly SemaphoreSlim _ended = new(0);
     private volatile Task _restart = Task.CompletedTask;
     private volatile bool _stops;
@@ -54,6 +55,9 @@ public sealed class ClientOutcomesTests : IDisposable
                 await server.DisposeAsync(); // kill -9
                 server = Start();
                 await ReadyAsync();
+
+                // Quick calls decide when the next kill comes, so a slow preparation could be cut off each time.
+                await Task.WhenAll(_preparations.Values);
                 restart.SetResult();
                 if (kills % 10 == 9)
                     Report.Say($"{kills + 1} kills, {_calls.Count} calls");
@@ -135,7 +139,7 @@ public sealed class ClientOutcomesTests : IDisposable
         for (var round = 0; !_stops; round++)
         {
             var name = $"w{index}-{round}";
-            await write.Prepare(name);
+            await (_preparations[index] = write.Prepare(name));
             await CallAsync(write, name, clients[(index + round) % clients.Length]);
 
             // Calls that find no server prove little, and would slow its start.
