@@ -53,7 +53,7 @@ public interface IWalFileSystem
 
     /// <summary>Deletes a file that may as well go later. It need not wait for a file in use.</summary>
     /// <returns>False if the file is in use, and stays.</returns>
-    internal bool TryDelete(string path) => FilesInUse.Try(() => Delete(path));
+    bool TryDelete(string path) => FilesInUse.Try(() => Delete(path));
 
     /// <summary>
     /// Atomically renames a file within its directory, replacing an existing one; or a directory, to a free name.
