@@ -25,7 +25,6 @@ public sealed class StateComparisonTests(Hosts hosts)
         Assert.Null(DifferenceOf<LedgerEvent[]>([new Booked("a")]));
         Assert.Null(DifferenceOf(GrainId.Create("a", "b")));
         Assert.Null(DifferenceOf(hosts.Grain<ILedger>(Way.Network)));
-        Assert.Null(DifferenceOf(ImmutableDictionary.Create<string, int>().Add("a", 1)));
         Assert.Null(DifferenceOf(cycle));
     }
 
@@ -38,12 +37,17 @@ public sealed class StateComparisonTests(Hosts hosts)
         Assert.Equal("LedgerState.Secrets", DifferenceOf(new Dictionary<int, LedgerState[]> { [1] = [state] }));
         Assert.Equal("Box`1.Value", DifferenceOf(new Stack<int>([1, 2])));
         Assert.Equal("Box`1.Value", DifferenceOf(new HashSet<string>(StringComparer.OrdinalIgnoreCase)));
-        Assert.Equal(
-            "Box`1.Value",
-            DifferenceOf(ImmutableDictionary.Create<string, int>(StringComparer.OrdinalIgnoreCase))
-        );
         Assert.Equal("Box`1.Value", DifferenceOf<object>(1));
         Assert.Equal("Box`1.Value", DifferenceOf((state.Texts, state.Texts)));
+    }
+
+    [Fact]
+    public void The_comparer_of_an_immutable_collection_counts()
+    {
+        var plain = ImmutableDictionary.Create<string, int>();
+
+        Assert.Null(StateComparison.FindDifference(plain.Add("a", 1), plain.Add("a", 1)));
+        Assert.NotNull(StateComparison.FindDifference(plain.WithComparers(StringComparer.OrdinalIgnoreCase), plain));
     }
 
     private string? DifferenceOf<T>(T value)
