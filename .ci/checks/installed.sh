@@ -140,8 +140,11 @@ take_port
 cp "$root/.ci/checks/lowest-orleans-program.cs.txt" Program.cs
 dotnet build --no-restore -warnaserror
 timeout "$hanging_seconds" bin/Debug/net10.0/bell "$database" "$port" || fail "the bell fails on Orleans $lowest"
+stop database
+start_database graindb # an empty one, because both programs use the same account
+take_port
 blocks GrainDb.Orleans.EventSourcing csharp 'text ~ /CreateApplicationBuilder/' |
-    sed "s|http://localhost:8080|$database|; s/11201/$port/" >Program.cs
+    sed "s/11201/$port/" >Program.cs
 dotnet build --no-restore -warnaserror
 for sum in 10 20; do
     expect "the README's journaled grain" "balance $sum" \
