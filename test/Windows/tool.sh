@@ -108,12 +108,13 @@ check_locks() {
     grep -qE '^[0-9]+ --all "a&b"' printed || fail "job.cmd printed: $(cat printed)"
 }
 
-puts_and_has_run() { put_value runs/a && first_run=$(compgen -G "data/node1/ranges/$range/*.run" | sed -n 1p); }
-puts_and_has_merged() { put_value runs/a && http POST "/v1/ranges/$range/checkpoint" && [ ! -e "$first_run" ]; }
+put_four_megabytes() { for _ in {1..80}; do put_value runs/a; done; }
+puts_and_has_run() { put_four_megabytes && first_run=$(compgen -G "data/node1/ranges/$range/*.run" | sed -n 1p); }
+puts_and_has_merged() { put_four_megabytes && http POST "/v1/ranges/$range/checkpoint" && [ ! -e "$first_run" ]; }
 
 check_runs() {
     crash database
-    GRAINDB_TESTS_RUNS=Always serve data
+    GrainDb__MemoryMegabytes=8 serve data
     create_keyspace runs
     put_value runs/z
     repeat_until "the first run" puts_and_has_run
