@@ -61,8 +61,9 @@ public sealed class WriterKeyTests
         (await http.PostAsync($"{silo.Url}/counters/x/7?publish=true", null, token)).EnsureSuccessStatusCode();
         using var limit = new CancellationTokenSource(Hanging.Limit);
         while (
-            (await http.GetFromJsonAsync<JsonNode>($"{url}/v1/kv/orleans-streams", token))!["items"]!.AsArray().Count
-            > 0
+            (await http.GetFromJsonAsync<JsonNode>($"{url}/v1/kv/orleans-streams", token))!["items"]!
+                .AsArray()
+                .Any(row => !$"{row!["key"]}".Contains("/claims/", StringComparison.Ordinal))
         )
             await timer.WaitForNextTickAsync(limit.Token);
         Assert.Contains("[7]", await http.GetStringAsync($"{silo.Url}/listeners/x", token), StringComparison.Ordinal);
