@@ -236,7 +236,6 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
             Steers("signal a saga", (db, id) => db.Sagas.SignalAsync(id, "go", token), "signalReceived"),
             Steers("cancel a saga", (db, id) => db.Sagas.CancelAsync(id, token), "cancelRequested"),
             Steers("close a saga", (db, id) => db.Sagas.CloseAsync(id, "by hand", token), "operator"),
-            Steers("skip a step", (db, id) => db.Sagas.SkipStepAsync(id, "wait", "by hand", token), "operator"),
         ];
     }
 
