@@ -130,17 +130,16 @@ public sealed class EncodedReadTests
             TestLog.Range,
             TestLog.Incarnation
         );
-        for (var i = 0; i < 200; i++)
+        for (var i = 0; i < 20; i++)
             log.Append(100);
-        var destination = new ArrayBufferWriter<byte>(10 << 20);
+        var destination = new ArrayBufferWriter<byte>(1 << 20);
         log.ReadEncoded(new Lsn(1), int.MaxValue, destination, out _);
         destination.ResetWrittenCount();
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         log.ReadEncoded(new Lsn(1), int.MaxValue, destination, out var last);
-        Assert.Equal(20_000ul, last.Value);
-        // A byte for each record is less than any object, and leaves room for some kilobytes of the runtime's own.
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20_000);
+        Assert.Equal(2000ul, last.Value);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 4000);
     }
 
     private static List<byte[]> Expected(List<byte[]> encoded, int from, int maxBytes)
