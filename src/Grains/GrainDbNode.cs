@@ -89,14 +89,14 @@ public static class GrainDbNode
         services.AddSingleton<DirectoryShares>();
         services.AddSingleton<LocalRanges>();
         services.AddSingleton<CatalogFile>();
-        services.AddSingleton<MetaCache>();
+        services.AddSingleton<CatalogCache>();
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<MetaRequests>();
         services.AddSingleton<MetaFormation>();
         services.AddSingleton<CutOffRegion>();
         services.AddSingleton<SharedSettings>();
         services.AddSingleton<INodes, OrleansNodes>();
-        services.AddSingleton<ICatalog>(provider => provider.GetRequiredService<MetaCache>());
+        services.AddSingleton<ICatalog>(provider => provider.GetRequiredService<CatalogCache>());
         services.AddSingleton<ILeaderHost>(provider => provider.GetRequiredService<ReplicaHost>());
         services.AddSingleton<LeaderFinder>();
         services.AddSingleton<Elections>();

@@ -70,7 +70,7 @@ internal static class MemberSilo
         silo.AddStartupTask(
             async (services, _) =>
             {
-                var (member, meta) = (started(), services.GetRequiredService<MetaCache>());
+                var (member, meta) = (started(), services.GetRequiredService<CatalogCache>());
                 member.StateOf = node => meta.Current?.FindNode(node)?.State;
                 member.Nodes = () =>
                     [

@@ -401,7 +401,7 @@ public sealed class GrainDbCluster : IAsyncDisposable
             await UntilAsync(
                 () =>
                     node
-                        .Services.GetRequiredService<MetaCache>()
+                        .Services.GetRequiredService<CatalogCache>()
                         .TryRefreshAsync(_plan.Patience, CancellationToken.None),
                 $"{node} reads the catalog"
             );

@@ -11,7 +11,7 @@ internal static class CatalogCalls
     /// <returns>False if it has changed: decide again.</returns>
     public static async Task<bool> TryWriteAsync(
         this ICatalog catalog,
-        MetaSnapshot based,
+        CatalogSnapshot based,
         IEnumerable<MetaChange> changes,
         CancellationToken cancellationToken
     ) => (await catalog.TryChangeAsync(based, based.Catalog, changes, idempotency: null, cancellationToken)).IsDone;
@@ -20,7 +20,7 @@ internal static class CatalogCalls
     /// <returns>Whether it has written.</returns>
     public static async Task<bool> UpdateAsync(
         this ICatalog catalog,
-        Func<MetaSnapshot, IEnumerable<MetaChange>> decide,
+        Func<CatalogSnapshot, IEnumerable<MetaChange>> decide,
         CancellationToken cancellationToken
     )
     {

@@ -23,13 +23,13 @@ internal sealed record ClusterFormat(int RecordFormat)
         };
 
     /// <summary>Whether the others must count a running node of this format as down.</summary>
-    public static bool IsTooOld(int format, MetaSnapshot? view) => format < Math.Max(Oldest, view?.UsedFormat ?? 0);
+    public static bool IsTooOld(int format, CatalogSnapshot? view) => format < Math.Max(Oldest, view?.UsedFormat ?? 0);
 
     /// <summary>
     /// Returns the row if it must be written with a change of the catalog, because all members know this program's
     /// format afterwards. In one write, no older node can join in between.
     /// </summary>
-    public static MetaChange? RaiseWith(MetaSnapshot based, CatalogRow catalog, IEnumerable<MetaChange> changes)
+    public static MetaChange? RaiseWith(CatalogSnapshot based, CatalogRow catalog, IEnumerable<MetaChange> changes)
     {
         if (based.UsedFormat >= NodeRow.CurrentRecordFormat || catalog.IsFresh)
             return null;

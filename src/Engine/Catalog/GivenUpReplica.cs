@@ -9,18 +9,18 @@ namespace GrainDb.Engine.Catalog;
 internal sealed record GivenUpReplica(RangeId Partition, ReplicaDescriptor Replica)
 {
     /// <summary>The consents that their nodes have yet to act on.</summary>
-    public static IEnumerable<GivenUpReplica> In(MetaSnapshot snapshot) =>
+    public static IEnumerable<GivenUpReplica> In(CatalogSnapshot snapshot) =>
         snapshot.Operations.SelectMany(operation => operation.GivenUp ?? []);
 
     /// <summary>Whether it may keep its partition from serving: the rows name it, and its node is not gone.</summary>
-    public bool IsAwaited(MetaSnapshot snapshot) =>
+    public bool IsAwaited(CatalogSnapshot snapshot) =>
         snapshot.FindRange(Partition)?.Replicas.Contains(Replica) == true && !snapshot.IsGone(Replica.Node);
 
     /// <summary>
     /// The rows that end consents. Each partition gets another generation, so that later damage to the same replica
     /// makes another plan.
     /// </summary>
-    public static IEnumerable<MetaChange> End(MetaSnapshot snapshot, IReadOnlyCollection<GivenUpReplica> ended)
+    public static IEnumerable<MetaChange> End(CatalogSnapshot snapshot, IReadOnlyCollection<GivenUpReplica> ended)
     {
         foreach (var operation in snapshot.Operations.Where(each => (each.GivenUp ?? []).Any(ended.Contains)))
             yield return MetaChange.Put(

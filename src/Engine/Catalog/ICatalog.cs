@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Catalog;
 internal interface ICatalog
 {
     /// <summary>The newest view; null before the first refresh succeeded.</summary>
-    MetaSnapshot? Current { get; }
+    CatalogSnapshot? Current { get; }
 
     /// <summary><see cref="Current"/> has every change that is older than this.</summary>
     TimeSpan Age { get; }
@@ -25,14 +25,14 @@ internal interface ICatalog
     RangeDescriptor? Find(RangeId range);
 
     /// <summary>A view that is at least as new as this call.</summary>
-    Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken);
+    Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes rows unless the catalog has changed since <paramref name="based"/>, and then refreshes. The stamp of a
     /// request that may be repeated is stored with the rows.
     /// </summary>
     Task<MetaChangeResult> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,

@@ -20,11 +20,11 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <inheritdoc cref="ICatalog.RefreshAsync"/>
-    public Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
+    public Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
         RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
 
     /// <summary>The same, but in a region that is cut off from the catalog it returns the last known view.</summary>
-    public async Task<MetaSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
+    public async Task<CatalogSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -69,7 +69,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
 
     /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
     public async Task<bool> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         CancellationToken cancellationToken
@@ -77,7 +77,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
 
     /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
     public Task<MetaChangeResult> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,

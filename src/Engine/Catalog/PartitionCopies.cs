@@ -12,7 +12,7 @@ internal static class PartitionCopies
     /// one of them. A region that seems lost may only be cut off, and go on writing. So the partition does without a
     /// region only if an operator has taken it out of the keyspace, and another region has enough.
     /// </summary>
-    public static bool HasEnoughLeft(MetaSnapshot snapshot, RangeDescriptor range)
+    public static bool HasEnoughLeft(CatalogSnapshot snapshot, RangeDescriptor range)
     {
         var regions = range
             .Replicas.GroupBy(replica => snapshot.RegionOf(replica.Node), StringComparer.Ordinal)
@@ -30,7 +30,7 @@ internal static class PartitionCopies
     /// <summary>
     /// Returns the region of each node, for <see cref="PartitionConfiguration.Regions"/>; null if all are in one.
     /// </summary>
-    public static IReadOnlyDictionary<string, string>? RegionsOf(MetaSnapshot snapshot, IEnumerable<string> nodes)
+    public static IReadOnlyDictionary<string, string>? RegionsOf(CatalogSnapshot snapshot, IEnumerable<string> nodes)
     {
         var regions = nodes
             .Distinct(StringComparer.Ordinal)
@@ -40,11 +40,11 @@ internal static class PartitionCopies
     }
 
     /// <summary>Whether the keyspace of a partition names its regions, and not that of a node.</summary>
-    public static bool IsGivenUp(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
+    public static bool IsGivenUp(CatalogSnapshot snapshot, RangeDescriptor range, string node) =>
         snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Regions?.Copies is [_, ..] copies
         && !copies.Contains(snapshot.RegionOf(node), StringComparer.Ordinal);
 
     /// <summary>Those whose nodes are neither lost nor removed.</summary>
-    public static ReplicaDescriptor[] There(MetaSnapshot snapshot, ReplicaDescriptor[] replicas) =>
+    public static ReplicaDescriptor[] There(CatalogSnapshot snapshot, ReplicaDescriptor[] replicas) =>
         [.. replicas.Where(replica => !snapshot.IsGone(replica.Node))];
 }

@@ -28,7 +28,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     /// it has its own.
     /// </summary>
     public static SplitRow Plan(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeDescriptor range,
         byte[] key,
         ReplicaDescriptor[] voters,
@@ -59,7 +59,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     }
 
     private static RangeDescriptor WithReaders(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeDescriptor range,
         RangeDescriptor part,
         Func<string, bool> isLive,
@@ -103,7 +103,7 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
     /// <summary>
     /// What changes in the catalog once the split is in the log. If the old range is moving, so is the new one.
     /// </summary>
-    public IEnumerable<MetaChange> Divide(MetaSnapshot snapshot, RangeDescriptor range, DateTimeOffset now)
+    public IEnumerable<MetaChange> Divide(CatalogSnapshot snapshot, RangeDescriptor range, DateTimeOffset now)
     {
         yield return MetaChange.Put(
             MetaRows.RangeKey(Range),

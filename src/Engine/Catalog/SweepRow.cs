@@ -19,7 +19,7 @@ internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeader
     /// The row for a forced failover or a recovery of ranges. A keyspace of keys may get back a key that its lease has
     /// deleted. A keyspace of leases may lose the rows of keys in any keyspace.
     /// </summary>
-    public static IEnumerable<MetaChange> AfterSuccession(MetaSnapshot snapshot, string operation, string[] replaced)
+    public static IEnumerable<MetaChange> AfterSuccession(CatalogSnapshot snapshot, string operation, string[] replaced)
     {
         var hadLeases = snapshot.KeyspaceRows.Any(row => SystemKeyspaces.HasLeases(row.Keyspace.Name));
         var hasLostLeases = Array.Exists(replaced, SystemKeyspaces.HasLeases);
@@ -34,7 +34,7 @@ internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeader
     /// The row for a recovered catalog, which may lack a keyspace of leases, or for damaged rows of leases that are
     /// given up.
     /// </summary>
-    public static IEnumerable<MetaChange> ForAllKeyspaces(MetaSnapshot snapshot, string id) =>
+    public static IEnumerable<MetaChange> ForAllKeyspaces(CatalogSnapshot snapshot, string id) =>
         Begin(new(id, [.. OfLeasedKeys(snapshot).Select(keyspace => keyspace.Name)], HasOldLeaders: false));
 
     /// <summary>The change that takes swept keyspaces out of the row.</summary>
@@ -47,7 +47,7 @@ internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeader
         row.Keyspaces.Length == 0 ? [] : [MetaChange.Put(MetaRows.SweepKey(row.Id), row)];
 
     /// <summary>The keyspaces in which a version can name a lease.</summary>
-    private static IEnumerable<KeyspaceDescriptor> OfLeasedKeys(MetaSnapshot snapshot) =>
+    private static IEnumerable<KeyspaceDescriptor> OfLeasedKeys(CatalogSnapshot snapshot) =>
         snapshot.AllNodesKnow(NodeRow.FormatOf040)
             ? snapshot
                 .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)

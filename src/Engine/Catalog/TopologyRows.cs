@@ -108,7 +108,7 @@ internal sealed record OperationRow(string Id, OperationKind Kind, string? Node,
         FollowsRules && State == OperationState.Running && (Keyspace is null || Keyspace == keyspace);
 
     /// <summary>Deletes the rows of the oldest operations that have ended.</summary>
-    public static IEnumerable<MetaChange> ForgetOld(MetaSnapshot snapshot) =>
+    public static IEnumerable<MetaChange> ForgetOld(CatalogSnapshot snapshot) =>
         snapshot
             .Operations.Where(old => old.EndedAt is not null)
             .GroupBy(old => old.Kind == OperationKind.Split)
@@ -138,7 +138,7 @@ internal sealed record BalancerRow(string Basis, bool IsOff)
     public string[]? SplitKeyspaces { get; init; }
 
     /// <summary>The change after which exactly these nodes count as lost.</summary>
-    public static MetaChange WithLost(MetaSnapshot snapshot, string[] lost) =>
+    public static MetaChange WithLost(CatalogSnapshot snapshot, string[] lost) =>
         MetaChange.Put(
             MetaRows.BalancerKey,
             (snapshot.Balancer ?? new BalancerRow("", IsOff: false)) with

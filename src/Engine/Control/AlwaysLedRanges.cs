@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Control;
 internal static class AlwaysLedRanges
 {
     /// <summary>Those with a voter on a node.</summary>
-    public static IEnumerable<RangeId> On(MetaSnapshot snapshot, string node) =>
+    public static IEnumerable<RangeId> On(CatalogSnapshot snapshot, string node) =>
         snapshot
             .Ranges.Where(range => range.On(node) is not null && snapshot.FindActive(range.Keyspace) is not null)
             .Where(range => HasTimers(range) || SpansRegions(snapshot, range))
@@ -19,7 +19,7 @@ internal static class AlwaysLedRanges
         SystemKeyspaces.HasSagas(range.Keyspace) || SystemKeyspaces.HasLeases(range.Keyspace);
 
     /// <summary>Only a leader closes timestamps, so without one the replicas in other regions grow stale.</summary>
-    public static bool SpansRegions(MetaSnapshot snapshot, RangeDescriptor range) =>
+    public static bool SpansRegions(CatalogSnapshot snapshot, RangeDescriptor range) =>
         snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
         && (
             range.Readers is not null

@@ -19,6 +19,6 @@ internal static class RequestRules
         );
 
     /// <summary>The condition on the <see cref="CatalogRow"/> for a change that was decided from a view.</summary>
-    public static WriteCondition IfUnchanged(MetaSnapshot based) =>
+    public static WriteCondition IfUnchanged(CatalogSnapshot based) =>
         ControlFaults.UnconditionalCatalog ? WriteCondition.None : new(ConditionKind.VersionEquals, based.Version);
 }

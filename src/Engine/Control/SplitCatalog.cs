@@ -34,7 +34,7 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
         SplitRow? claimed = null;
         return await meta.UpdateAsync(Claim, cancellationToken) ? claimed : null;
 
-        IEnumerable<MetaChange> Claim(MetaSnapshot snapshot)
+        IEnumerable<MetaChange> Claim(CatalogSnapshot snapshot)
         {
             if (snapshot.FindSplit(leader.Range) is not { IsDivided: false } split || split.Epoch > leader.Epoch.Value)
                 return [];

@@ -26,13 +26,13 @@ internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime ti
     /// <summary>
     /// The keyspaces of the first start that a failed restore of everything has deleted, and that are not back yet.
     /// </summary>
-    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(MetaSnapshot snapshot) =>
+    public static IEnumerable<KeyspaceDescriptor> MissingDefaults(CatalogSnapshot snapshot) =>
         new[] { SystemKeyspaces.DefaultKeyspace, SystemKeyspaces.CacheKeyspace }.Where(keyspace =>
             snapshot.FindActive(keyspace.Name) is null
             && snapshot.BackupJobs.Any(row => OwesDefaults(row) && row.Job.Keyspaces.Contains(keyspace.Name))
         );
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         if (snapshot.RunningJob is { } running && CheckAlive(running) is not null)
             return [Step(stopping => FailAsync(running, stopping))];

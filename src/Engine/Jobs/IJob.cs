@@ -17,7 +17,7 @@ internal interface IJob
     int MaxAtOnce => 1;
 
     /// <summary>The steps that are due. It neither waits nor calls a node.</summary>
-    IEnumerable<JobStep> Next(MetaSnapshot snapshot);
+    IEnumerable<JobStep> Next(CatalogSnapshot snapshot);
 }
 
 internal enum RunsOn

@@ -36,7 +36,7 @@ internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog meta, Contro
         return Interlocked.Exchange(ref _failures, 0);
     }
 
-    private bool IsRunner(MetaSnapshot snapshot) =>
+    private bool IsRunner(CatalogSnapshot snapshot) =>
         job.RunsOn == RunsOn.EachNode || snapshot.FirstLive(nodes.IsUp, nodes.HasLinkedRegions) == nodes.Self;
 
     /// <summary>A step that still waits keeps its place, so that slow ones do not starve it.</summary>

@@ -31,7 +31,7 @@ internal sealed class MajorityCheck(
     /// <param name="cancellationToken">Ends the wait with the refusal.</param>
     /// <exception cref="GrainDbException">A range has none; not applied.</exception>
     public async Task RequireAsync(
-        Func<MetaSnapshot, IEnumerable<RangeDescriptor>> rangesOf,
+        Func<CatalogSnapshot, IEnumerable<RangeDescriptor>> rangesOf,
         string refusal,
         CancellationToken cancellationToken
     )
@@ -58,7 +58,7 @@ internal sealed class MajorityCheck(
     /// for any majority is not waited for.
     /// </summary>
     public async Task<(RangeDescriptor Range, string Loss)?> FindLossAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IEnumerable<RangeDescriptor> ranges,
         CancellationToken cancellationToken
     )

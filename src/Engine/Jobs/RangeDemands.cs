@@ -28,7 +28,7 @@ internal sealed class RangeDemands(
 
     public TimeSpan Interval => options.ActionPause;
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         var lost = snapshot.Ranges.Where(range =>
             snapshot.FindKeyspace(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Eventual }
@@ -49,7 +49,7 @@ internal sealed class RangeDemands(
     private IEnumerable<JobStep> Demand(IEnumerable<RangeId> ranges, ElectionReason reason) =>
         ranges.Where(range => host.FindLeader(range) is null).Select(range => JobStep.Demand(elections, range, reason));
 
-    private List<RangeId> TakeDueCatchUps(MetaSnapshot snapshot)
+    private List<RangeId> TakeDueCatchUps(CatalogSnapshot snapshot)
     {
         _catchUps.Review(
             isLed: range => host.FindContender(range) is not null,

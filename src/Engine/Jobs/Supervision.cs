@@ -42,7 +42,7 @@ internal sealed class Supervision(
         (DueStep.Readers, readers),
     ];
     private readonly ReaderChanges _readers = readers;
-    private (MetaSnapshot? Of, HashSet<RangeId> Ranges) _alwaysLed = (null, []);
+    private (CatalogSnapshot? Of, HashSet<RangeId> Ranges) _alwaysLed = (null, []);
     private int _coldCampaigns;
 
     /// <param name="report">Gets what the supervision of a range throws. The other ranges go on.</param>

@@ -16,7 +16,7 @@ internal sealed class ForcedPlan
     /// <summary>Keyspaces that a warning names.</summary>
     private const int MaxNamed = 10;
 
-    private readonly MetaSnapshot _snapshot;
+    private readonly CatalogSnapshot _snapshot;
     private readonly FailoverRequest _request;
     private readonly HashSet<long> _leftOut;
 
@@ -24,7 +24,7 @@ internal sealed class ForcedPlan
     private readonly List<RangeDescriptor> _stranded;
 
     /// <exception cref="GrainDbException">The region cannot be failed over like this.</exception>
-    public ForcedPlan(MetaSnapshot snapshot, FailoverRequest request)
+    public ForcedPlan(CatalogSnapshot snapshot, FailoverRequest request)
     {
         (_snapshot, _request) = (snapshot, request);
         _leftOut = [.. request.LeaveOut ?? []];

@@ -9,7 +9,7 @@ internal static class KeyspacePatches
 {
     /// <summary>Returns the keyspace after the change, with its next generation.</summary>
     /// <exception cref="GrainDbException">There is no such keyspace, or it cannot be changed so.</exception>
-    public static KeyspaceDescriptor Apply(MetaSnapshot snapshot, string name, KeyspacePatch patch)
+    public static KeyspaceDescriptor Apply(CatalogSnapshot snapshot, string name, KeyspacePatch patch)
     {
         var map = snapshot.FindActive(name)
             ?? throw Failed(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{name}'");
@@ -60,7 +60,7 @@ internal static class KeyspacePatches
     /// factor gets the default of these regions.
     /// </summary>
     /// <exception cref="GrainDbException">The regions cannot hold the keyspace.</exception>
-    public static KeyspaceDescriptor Fit(MetaSnapshot snapshot, KeyspaceDescriptor keyspace)
+    public static KeyspaceDescriptor Fit(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace)
     {
         var isFree =
             keyspace.Family == KeyspaceFamily.Strong && (keyspace.HasDefaultReplicationFactor || keyspace.IsSystem);

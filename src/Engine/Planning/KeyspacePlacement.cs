@@ -29,7 +29,7 @@ internal static class KeyspacePlacement
     /// <param name="down">Nodes that are down.</param>
     /// <param name="newId">Draws the id of a replica.</param>
     public static RangeDescriptor[] Place(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         string region,
         byte[][] starts,

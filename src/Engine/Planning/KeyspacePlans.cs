@@ -10,7 +10,7 @@ internal static class KeyspacePlans
 {
     /// <exception cref="Interfaces.Errors.GrainDbException">The change itself would be refused.</exception>
     public static KeyspacePlan Of(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         string name,
         KeyspacePatch patch,
         Func<RangeId, RangeSize> sizeOf,

@@ -11,7 +11,7 @@ internal readonly record struct KeyspaceRemoval(IReadOnlyList<MetaChange> Rows, 
     private const int MaxRows = 5_000;
 
     /// <summary>The keyspace's row goes last, together with its first range, because every keyspace has one.</summary>
-    public static KeyspaceRemoval Next(MetaSnapshot snapshot, KeyspaceMap map)
+    public static KeyspaceRemoval Next(CatalogSnapshot snapshot, KeyspaceMap map)
     {
         var name = map.Keyspace.Name;
         List<MetaChange> rows =

@@ -22,7 +22,7 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
     /// Failovers and operators move keyspaces of leases, so a name does not tell where one is. Its regions decide, and
     /// a new keyspace takes the first name that is free.
     /// </remarks>
-    public static LeaseHome? OfKey(MetaSnapshot snapshot, string keyspace, ReadOnlySpan<byte> key)
+    public static LeaseHome? OfKey(CatalogSnapshot snapshot, string keyspace, ReadOnlySpan<byte> key)
     {
         if (
             snapshot.FindActive(keyspace) is not { Keyspace.Family: KeyspaceFamily.Strong } map
@@ -58,7 +58,7 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
     /// The key's voters if they are more than the default. A forced failover can leave a keyspace in a home with fewer
     /// nodes than its factor. The key then has fewer voters, and no new keyspace could get more.
     /// </summary>
-    private static int VotersFor(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, HomeRule rule)
+    private static int VotersFor(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace, HomeRule rule)
     {
         var voters = keyspace.ReplicationFactor;
         if (voters > KeyspaceRules.DefaultReplicationFactor && rule.Survive == Survival.Node)
@@ -67,7 +67,7 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
     }
 
     /// <summary>The prefixes that name a keyspace. The name of a long region is not in that of its keyspace.</summary>
-    private static IEnumerable<string?> PrefixesOf(MetaSnapshot snapshot, string keyspace) =>
+    private static IEnumerable<string?> PrefixesOf(CatalogSnapshot snapshot, string keyspace) =>
         keyspace == SystemKeyspaces.Leases
             ? new string?[] { null }
             : snapshot
@@ -75,7 +75,7 @@ internal sealed record LeaseHome(string? Prefix, KeyspaceDescriptor Keyspace)
                 .Where(prefix => SystemKeyspaces.LeasesOf(prefix) == keyspace);
 
     /// <summary>First the keyspaces that plain grants would create with the same regions.</summary>
-    private static IEnumerable<string?> NewPrefixes(MetaSnapshot snapshot, HomeRule rule, int voters)
+    private static IEnumerable<string?> NewPrefixes(CatalogSnapshot snapshot, HomeRule rule, int voters)
     {
         var hasDefaultVoters = voters == KeyspaceDescriptor.DefaultReplicationFactor;
         if (rule.Survive == Survival.Node && hasDefaultVoters)

@@ -30,7 +30,7 @@ internal static class OperationRows
     /// The operation, new or <see cref="FindUnfinished"/>; it is written when a range moves, or somebody asked for it.
     /// </param>
     public static IEnumerable<MetaChange> Begin(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyList<NodeRow> nodes,
         PlacementPlan plan,
         OperationRow operation
@@ -77,7 +77,7 @@ internal static class OperationRows
     }
 
     /// <summary>The rows that send a range to its target: its move, and the new order of its replicas.</summary>
-    public static IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, PlannedRange planned, string operation)
+    public static IEnumerable<MetaChange> RowsOf(CatalogSnapshot snapshot, PlannedRange planned, string operation)
     {
         if (planned.Moves || snapshot.FindMove(planned.Range.Id) is { IsReached: false })
             yield return MetaChange.Put(MetaRows.MoveKey(planned.Range.Id), MoveOf(snapshot, planned, operation));
@@ -94,7 +94,7 @@ internal static class OperationRows
     /// those of a keyspace that was being made could not be named. Null when there is none, and when the nodes have
     /// changed since it began: then another operation takes over.
     /// </summary>
-    public static OperationRow? FindUnfinished(MetaSnapshot snapshot) =>
+    public static OperationRow? FindUnfinished(CatalogSnapshot snapshot) =>
         snapshot.Balancer is { } balancer
         && (
             balancer.Basis.Length == 0
@@ -109,13 +109,13 @@ internal static class OperationRows
     /// Whether an operation spreads the ranges by weight. While balancing is off, only those do that somebody asked
     /// for.
     /// </summary>
-    public static bool Spreads(MetaSnapshot snapshot, OperationRow operation) =>
+    public static bool Spreads(CatalogSnapshot snapshot, OperationRow operation) =>
         operation.Kind is OperationKind.Plan or OperationKind.Weight or OperationKind.Activate
         || snapshot.Balancer is not { IsOff: true };
 
     /// <summary>The row of an operation that has ended, with what its moves came to.</summary>
     public static MetaChange End(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         OperationRow operation,
         OperationState state,
         DateTimeOffset now
@@ -145,7 +145,7 @@ internal static class OperationRows
     /// Whether everything is where the operation wants it. A node that leaves for good is waited for until it is
     /// removed: whoever stops it then loses nothing.
     /// </summary>
-    public static bool IsDone(MetaSnapshot snapshot, OperationRow operation) =>
+    public static bool IsDone(CatalogSnapshot snapshot, OperationRow operation) =>
         operation.Kind switch
         {
             OperationKind.Decommission => snapshot.FindNode(operation.Node!) is null or { State: NodeState.Removed },
@@ -164,7 +164,7 @@ internal static class OperationRows
         };
 
     /// <summary>The ranges that must change before an operation can end.</summary>
-    public static IEnumerable<RangeDescriptor> Awaited(MetaSnapshot snapshot, OperationRow operation) =>
+    public static IEnumerable<RangeDescriptor> Awaited(CatalogSnapshot snapshot, OperationRow operation) =>
         snapshot
             .Moves.Where(move => !move.IsReached && BelongsTo(operation, move))
             .Select(move => snapshot.FindRange(move.Range))
@@ -174,12 +174,12 @@ internal static class OperationRows
             .DistinctBy(range => range.Id);
 
     /// <summary>Whether a range counts on a node.</summary>
-    public static bool Holds(MetaSnapshot snapshot, string node) =>
+    public static bool Holds(CatalogSnapshot snapshot, string node) =>
         snapshot.Ranges.Any(range => (range.On(node) ?? range.ReaderOn(node)) is not null)
         || snapshot.Moves.Any(move => (move.Incoming ?? []).Any(replica => replica.Node == node));
 
     /// <summary>Whether an operation may need a split or a new replica of a range.</summary>
-    public static bool WaitsFor(MetaSnapshot snapshot, OperationRow operation, RangeId id) =>
+    public static bool WaitsFor(CatalogSnapshot snapshot, OperationRow operation, RangeId id) =>
         snapshot.FindRange(id) is { } range
         && (
             operation.Covers(range.Keyspace)
@@ -188,14 +188,14 @@ internal static class OperationRows
         );
 
     /// <summary>Whether an operation that runs still shows the move.</summary>
-    public static bool IsShown(MetaSnapshot snapshot, MoveRow move) =>
+    public static bool IsShown(CatalogSnapshot snapshot, MoveRow move) =>
         snapshot.Operations.Any(operation => operation.State == OperationState.Running && BelongsTo(operation, move));
 
     /// <summary>An operation for people.</summary>
     /// <param name="snapshot">What is.</param>
     /// <param name="operation">The operation.</param>
     /// <param name="waitingFor">What keeps it from going on.</param>
-    public static OperationView View(MetaSnapshot snapshot, OperationRow operation, string? waitingFor)
+    public static OperationView View(CatalogSnapshot snapshot, OperationRow operation, string? waitingFor)
     {
         var moves = MovesOf(snapshot, operation);
         var isOver = operation.EndedAt is not null;
@@ -257,7 +257,7 @@ internal static class OperationRows
             && !move.Target.Contains(operation.Node, StringComparer.Ordinal)
         );
 
-    private static MoveView[] MovesOf(MetaSnapshot snapshot, OperationRow operation) =>
+    private static MoveView[] MovesOf(CatalogSnapshot snapshot, OperationRow operation) =>
         operation.Moves
         ?? [.. snapshot.Moves.Where(move => BelongsTo(operation, move)).OrderBy(move => move.Range.Value).Select(View)];
 
@@ -276,7 +276,7 @@ internal static class OperationRows
         );
     }
 
-    private static MoveRow MoveOf(MetaSnapshot snapshot, PlannedRange planned, string operation)
+    private static MoveRow MoveOf(CatalogSnapshot snapshot, PlannedRange planned, string operation)
     {
         var before = snapshot.FindMove(planned.Range.Id);
         return new MoveRow(planned.Range.Id, operation, [.. planned.Target])

@@ -83,7 +83,7 @@ internal static class PlacementPlanner
     /// </param>
     /// <param name="sizeOf">Sizes.</param>
     public static PlacementPlan Plan(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyList<NodeRow> nodes,
         bool spreads,
         Func<RangeId, RangeSize> sizeOf
@@ -91,7 +91,7 @@ internal static class PlacementPlanner
 
     /// <summary>Evens out the keyspaces whose ranges were split, with as few moves as that takes.</summary>
     public static PlacementPlan PlanAfterSplits(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyCollection<string> keyspaces,
         Func<RangeId, RangeSize> sizeOf
     ) => Plan(snapshot, snapshot.Nodes, name => keyspaces.Contains(name) ? Spreading.Leaders : Spreading.None, sizeOf);
@@ -100,7 +100,7 @@ internal static class PlacementPlanner
     /// The ranges that neither are in the regions of their rules nor move there. Which nodes they have within a region
     /// does not count.
     /// </summary>
-    public static List<PlannedRange> PlanRules(MetaSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
+    public static List<PlannedRange> PlanRules(CatalogSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
     {
         var rings = RegionRings.Of(snapshot);
         var planned = new List<PlannedRange>();
@@ -133,7 +133,7 @@ internal static class PlacementPlanner
     /// leaders allows.
     /// </summary>
     public static string[][] PlaceByRules(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RegionRings rings,
         KeyspaceDescriptor keyspace,
         IReadOnlyList<RuledRange> ranges
@@ -163,7 +163,7 @@ internal static class PlacementPlanner
         && (keyspace.Family == KeyspaceFamily.Eventual || rings.RegionOf(nodes[0]) == rings.RegionOf(target[0]));
 
     private static PlacementPlan Plan(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyList<NodeRow> nodes,
         Func<string, Spreading> spreadingOf,
         Func<RangeId, RangeSize> sizeOf
@@ -235,7 +235,7 @@ internal static class PlacementPlanner
         );
     }
 
-    private static bool HasWork(MetaSnapshot snapshot, PlannedRange planned)
+    private static bool HasWork(CatalogSnapshot snapshot, PlannedRange planned)
     {
         var isStrong = snapshot.FindKeyspace(planned.Range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong };
         return planned.Moves
@@ -264,7 +264,7 @@ internal static class PlacementPlanner
     }
 
     private static IEnumerable<(RangeDescriptor Range, RangeTarget Target)> Place(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RegionRings rings,
         KeyspaceDescriptor keyspace,
         KeyspaceMap map,
@@ -295,7 +295,7 @@ internal static class PlacementPlanner
 
     /// <summary>A range with its rule. One that lies under several rules has none, and keeps its home first.</summary>
     private static RuledRange Ruled(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceMap map,
         RangeDescriptor range,
         IEnumerable<string> holders
@@ -330,7 +330,7 @@ internal static class PlacementPlanner
     /// the number.
     /// </summary>
     /// <remarks>For keyspaces with regions, <see cref="PlanRules"/> finds that.</remarks>
-    public static bool HasWrongNumber(MetaSnapshot snapshot)
+    public static bool HasWrongNumber(CatalogSnapshot snapshot)
     {
         var nodes = snapshot
             .Members.Where(node => TakesRanges(node, snapshot.Lost) && !node.IsWitness)
@@ -360,7 +360,7 @@ internal static class PlacementPlanner
     /// Keyspaces that ask for fewer than three replicas, though there are three nodes. Databases of earlier versions do
     /// not record whether one replica was the default or was asked for, so an operator decides.
     /// </summary>
-    public static IEnumerable<string> FindFewReplicas(MetaSnapshot snapshot) =>
+    public static IEnumerable<string> FindFewReplicas(CatalogSnapshot snapshot) =>
         snapshot.Rings.Values.All(ring => ring.Nodes.Count < KeyspaceRules.DefaultReplicationFactor)
             ? []
             : snapshot

@@ -29,7 +29,7 @@ internal sealed record ReaderStep(string[] Add, ReplicaDescriptor[] Remove)
 /// <param name="isLive">Whether a node is up.</param>
 /// <param name="stateOf">What the leader knows of a reader.</param>
 internal sealed class ReaderPlacement(
-    MetaSnapshot snapshot,
+    CatalogSnapshot snapshot,
     RangeDescriptor range,
     Func<string, bool> isLive,
     Func<Guid, ReaderState> stateOf
@@ -101,7 +101,7 @@ internal sealed class ReaderPlacement(
     /// names any: it has everything already. Where the region is not named, it goes when the named ones have theirs.
     /// </summary>
     public static ReplicaDescriptor[] AfterVoters(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeDescriptor range,
         ReplicaDescriptor[] voters
     )
@@ -125,7 +125,7 @@ internal sealed class ReaderPlacement(
     /// <param name="added">New readers, which exist.</param>
     /// <param name="step">What goes.</param>
     public static IEnumerable<MetaChange> Record(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeDescriptor range,
         ReplicaDescriptor[] added,
         ReaderStep step

@@ -19,7 +19,7 @@ internal sealed class RegionRings
     /// <param name="snapshot">What is.</param>
     /// <param name="nodes">The nodes as they should be.</param>
     /// <param name="lost">Nodes that are active and still take nothing.</param>
-    public RegionRings(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, IReadOnlySet<string> lost)
+    public RegionRings(CatalogSnapshot snapshot, IReadOnlyList<NodeRow> nodes, IReadOnlySet<string> lost)
     {
         (_lost, _version) = (lost, snapshot.Catalog.RingVersion);
         _regionOf = nodes
@@ -45,7 +45,7 @@ internal sealed class RegionRings
     public IReadOnlyList<string> WitnessRegions { get; }
 
     /// <summary>The rings of the nodes as they are.</summary>
-    public static RegionRings Of(MetaSnapshot snapshot) => new(snapshot, snapshot.Nodes, snapshot.Lost);
+    public static RegionRings Of(CatalogSnapshot snapshot) => new(snapshot, snapshot.Nodes, snapshot.Lost);
 
     public string? RegionOf(string node) => _regionOf.GetValueOrDefault(node);
 

@@ -19,7 +19,7 @@ internal static class RegionRules
     /// <summary>
     /// Returns why a database cannot hold a keyspace with these regions and this replication factor; null if it can.
     /// </summary>
-    public static Failure? CheckIn(MetaSnapshot snapshot, KeyspaceDescriptor keyspace)
+    public static Failure? CheckIn(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace)
     {
         if (keyspace.Regions is not { } regions)
             return null;
@@ -124,7 +124,7 @@ internal static class RegionRules
     /// whichever node creates them.
     /// </summary>
     /// <remarks>While that region is lost, they go to the first one that is not.</remarks>
-    public static string RegionForNew(MetaSnapshot snapshot, string keyspace, string ownRegion)
+    public static string RegionForNew(CatalogSnapshot snapshot, string keyspace, string ownRegion)
     {
         var isOwn =
             keyspace.StartsWith("system.", StringComparison.Ordinal)
@@ -138,7 +138,7 @@ internal static class RegionRules
     }
 
     /// <summary>The region of a keyspace that names none: where it is.</summary>
-    public static string? RegionOf(MetaSnapshot snapshot, KeyspaceMap map) =>
+    public static string? RegionOf(CatalogSnapshot snapshot, KeyspaceMap map) =>
         map.Ranges is [var first, ..] ? snapshot.RegionOf(first.Replicas[0].Node) : null;
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Planning;
 internal static class RingPlanner
 {
     /// <summary>The rings, with what each node really holds beside its share.</summary>
-    public static RingView View(MetaSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
+    public static RingView View(CatalogSnapshot snapshot, Func<RangeId, RangeSize> sizeOf)
     {
         var held = snapshot
             .Ranges.SelectMany(range => range.Nodes, (range, name) => (name, range.Id))
@@ -37,7 +37,7 @@ internal static class RingPlanner
     /// <returns>The plan, and where it would place the ranges.</returns>
     /// <exception cref="GrainDbException">The change is invalid; the message says why.</exception>
     public static (RingPlanView View, PlacementPlan Placement) Plan(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RingPlanRequest request,
         Func<RangeId, RangeSize> sizeOf
     )
@@ -82,14 +82,14 @@ internal static class RingPlanner
         return (view with { Pairs = [.. pairs.OrderByDescending(pair => pair.Bytes)] }, placement);
     }
 
-    private static RingView View(MetaSnapshot snapshot) =>
+    private static RingView View(CatalogSnapshot snapshot) =>
         new([
             .. snapshot
                 .Rings.OrderBy(ring => ring.Key, StringComparer.Ordinal)
                 .Select(ring => View(ring.Key, ring.Value, snapshot)),
         ]);
 
-    private static Dictionary<string, HashRing> Apply(MetaSnapshot snapshot, RingPlanRequest request)
+    private static Dictionary<string, HashRing> Apply(CatalogSnapshot snapshot, RingPlanRequest request)
     {
         var unknown = request
             .Remove.Concat(request.Weights.Keys)
@@ -167,7 +167,7 @@ internal static class RingPlanner
         );
     }
 
-    private static RingRegionView View(string region, HashRing ring, MetaSnapshot snapshot) =>
+    private static RingRegionView View(string region, HashRing ring, CatalogSnapshot snapshot) =>
         new(
             region,
             ring.Version,

@@ -16,7 +16,7 @@ internal static class RingPlans
     /// The nodes as the request wants them. A node that is removed leaves for good, when it holds nothing any more.
     /// </summary>
     /// <exception cref="GrainDbException">The request names a node that does not exist.</exception>
-    public static IReadOnlyList<NodeRow> Apply(MetaSnapshot snapshot, RingPlanRequest request)
+    public static IReadOnlyList<NodeRow> Apply(CatalogSnapshot snapshot, RingPlanRequest request)
     {
         var unknown = request
             .Remove.Concat(request.Weights.Keys)
@@ -42,7 +42,7 @@ internal static class RingPlans
     }
 
     /// <summary>Keeps a plan, and lets old ones go.</summary>
-    public static IEnumerable<MetaChange> Keep(MetaSnapshot snapshot, PlanRow plan) =>
+    public static IEnumerable<MetaChange> Keep(CatalogSnapshot snapshot, PlanRow plan) =>
         snapshot
             .Plans.OrderByDescending(kept => kept.MadeAt)
             .Where((kept, index) => index >= MaxKept - 1 || plan.MadeAt - kept.MadeAt > KeptFor)

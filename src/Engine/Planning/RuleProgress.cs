@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Planning;
 internal static class RuleProgress
 {
     /// <summary>The ranges that are still to be split at a prefix.</summary>
-    public static IEnumerable<RangeDescriptor> FindUncut(MetaSnapshot snapshot) =>
+    public static IEnumerable<RangeDescriptor> FindUncut(CatalogSnapshot snapshot) =>
         WithRegions(snapshot)
             .Where(map => map.Keyspace.Regions!.Rules.Count > 0)
             .SelectMany(map => map.Ranges.Where(range => map.CutsInside(range).Length > 0));
@@ -17,7 +17,7 @@ internal static class RuleProgress
     /// Whether the keyspaces of an operation are where their rules say, and the replicas that they left are deleted.
     /// Lost nodes are not waited for: they delete theirs when they are back.
     /// </summary>
-    public static bool IsDone(MetaSnapshot snapshot, OperationRow operation) =>
+    public static bool IsDone(CatalogSnapshot snapshot, OperationRow operation) =>
         WithRegions(snapshot)
             .Where(map => operation.Covers(map.Keyspace.Name))
             .All(map => map.Ranges.All(range => HasArrived(snapshot, map, range)))
@@ -29,7 +29,7 @@ internal static class RuleProgress
     /// The nodes that are down in the regions in which an operation's ranges are, or should be, while they have not
     /// arrived.
     /// </summary>
-    public static List<string> FindDown(MetaSnapshot snapshot, OperationRow operation, Func<string, bool> isLive)
+    public static List<string> FindDown(CatalogSnapshot snapshot, OperationRow operation, Func<string, bool> isLive)
     {
         var regions = WithRegions(snapshot)
             .Where(map => operation.Covers(map.Keyspace.Name))
@@ -63,7 +63,7 @@ internal static class RuleProgress
     /// <param name="snapshot">What is.</param>
     /// <param name="emptied">Nodes that are to be drained.</param>
     public static (string Keyspace, string Region)? FindLastReaders(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyCollection<string> emptied
     ) =>
         WithRegions(snapshot)
@@ -79,12 +79,12 @@ internal static class RuleProgress
             .FirstOrDefault();
 
     /// <summary>The visible keyspaces that name regions.</summary>
-    public static IEnumerable<KeyspaceMap> WithRegions(MetaSnapshot snapshot) =>
+    public static IEnumerable<KeyspaceMap> WithRegions(CatalogSnapshot snapshot) =>
         snapshot
             .KeyspaceRows.Where(row => row is { State: KeyspaceState.Active, Keyspace.Regions: not null })
             .Select(row => snapshot.FindKeyspace(row.Keyspace.Name)!);
 
-    private static bool HasArrived(MetaSnapshot snapshot, KeyspaceMap map, RangeDescriptor range)
+    private static bool HasArrived(CatalogSnapshot snapshot, KeyspaceMap map, RangeDescriptor range)
     {
         if (map.CutsInside(range).Length > 0 || snapshot.FindSplit(range.Id) is not null)
             return false;
@@ -103,7 +103,7 @@ internal static class RuleProgress
     }
 
     /// <summary>A region with a voter needs no reader, and one whose nodes are all lost is not waited for.</summary>
-    private static bool HasReaders(MetaSnapshot snapshot, RangeDescriptor range, HomeRule rule) =>
+    private static bool HasReaders(CatalogSnapshot snapshot, RangeDescriptor range, HomeRule rule) =>
         (range.Readers ?? []).All(reader =>
             rule.Readers.Contains(snapshot.RegionOf(reader.Node), StringComparer.Ordinal)
         )

@@ -15,7 +15,7 @@ internal static class SuccessionRows
     public const int MaxRanges = 2000;
 
     /// <summary>A timestamp above the catalog, earlier switches, and all that the sources know.</summary>
-    public static Timestamp SwitchTime(MetaSnapshot snapshot, HybridLogicalClock clock, Timestamp known)
+    public static Timestamp SwitchTime(CatalogSnapshot snapshot, HybridLogicalClock clock, Timestamp known)
     {
         clock.TryReceive(snapshot.Version);
         var earlier = snapshot.Failovers is [.., var last] ? last.SwitchedAt : default;
@@ -24,7 +24,7 @@ internal static class SuccessionRows
 
     /// <summary>The rows for all ranges together. It fills in the failover's keyspaces and nodes.</summary>
     public static List<MetaChange> Begin(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         OperationRow operation,
         FailoverRow failover,
         IReadOnlyList<RangeDescriptor> replaced,

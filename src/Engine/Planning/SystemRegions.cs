@@ -12,7 +12,7 @@ internal static class SystemRegions
     /// The catalog survives any region if there are three, witnesses included. Otherwise all its voters are at home.
     /// </summary>
     /// <returns>The same instance if nothing changes.</returns>
-    public static KeyspaceDescriptor OfMeta(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
+    public static KeyspaceDescriptor OfMeta(CatalogSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
         var keyspace = map.Keyspace;
         var survive =
@@ -36,7 +36,11 @@ internal static class SystemRegions
     /// Whether the regions are Orleans clusters of their own. Only then can one go on alone, for which it needs
     /// readers.
     /// </param>
-    public static IEnumerable<KeyspaceDescriptor> FindChanges(MetaSnapshot snapshot, RegionRings rings, bool areLinked)
+    public static IEnumerable<KeyspaceDescriptor> FindChanges(
+        CatalogSnapshot snapshot,
+        RegionRings rings,
+        bool areLinked
+    )
     {
         foreach (
             var row in snapshot.KeyspaceRows.Where(row =>
@@ -55,11 +59,11 @@ internal static class SystemRegions
     }
 
     /// <summary>The regions of a strong keyspace. If it names none, it is at home where it is.</summary>
-    public static KeyspaceRegions? RegionsOf(MetaSnapshot snapshot, KeyspaceMap map) =>
+    public static KeyspaceRegions? RegionsOf(CatalogSnapshot snapshot, KeyspaceMap map) =>
         map.Keyspace.Regions
         ?? (RegionRules.RegionOf(snapshot, map) is { } region ? new KeyspaceRegions { Home = region } : null);
 
-    private static KeyspaceDescriptor WithReaders(MetaSnapshot snapshot, KeyspaceMap map, RegionRings rings)
+    private static KeyspaceDescriptor WithReaders(CatalogSnapshot snapshot, KeyspaceMap map, RegionRings rings)
     {
         if (RegionsOf(snapshot, map) is not { IsPinned: false } regions)
             return map.Keyspace;

@@ -9,7 +9,7 @@ namespace GrainDb.Grains.Access;
 /// API keys as rows of the catalog. Every node checks that range each second anyway, so a revocation needs no
 /// message of its own.
 /// </summary>
-internal sealed class ApiKeyStore(MetaCache cache, MetaRequests meta) : IApiKeyStore
+internal sealed class ApiKeyStore(CatalogCache cache, MetaRequests meta) : IApiKeyStore
 {
     public TimeSpan Age => cache.Age;
 

@@ -22,7 +22,7 @@ namespace GrainDb.Grains.Access;
 /// </summary>
 internal sealed partial class AuditLog(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     KeyspaceCatalog keyspaces,
     SystemTransactions transactions,
     IKeyValueStore keys,

@@ -8,7 +8,7 @@ namespace GrainDb.Grains.Backups;
 /// <summary>
 /// Metrics of the cluster's backups. They come from the catalog, so all nodes agree, also after a restart.
 /// </summary>
-internal sealed class BackupInstruments(NodeOptions node, MetaCache meta) : NodeMeter(node)
+internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : NodeMeter(node)
 {
     private readonly NodeOptions _node = node;
 

@@ -25,7 +25,7 @@ internal sealed class BackupJobs(
     private const int MaxUnanswered = 5;
 
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
-    public static void RequireRoom(MetaSnapshot snapshot)
+    public static void RequireRoom(CatalogSnapshot snapshot)
     {
         if (snapshot.RunningJob is { Job: var running })
             throw BackupFailures.Of(
@@ -72,7 +72,7 @@ internal sealed class BackupJobs(
         BackupLog.Began(logger, job.Kind, job.Backup, job.Id, job.Timestamp);
         return new(job, IsRepeated: false);
 
-        IEnumerable<MetaChange>? Rows(MetaSnapshot snapshot)
+        IEnumerable<MetaChange>? Rows(CatalogSnapshot snapshot)
         {
             if (snapshot.FindJob(job.Id) is not null)
                 return null;
@@ -88,7 +88,7 @@ internal sealed class BackupJobs(
     public Task UpdateAsync(
         string id,
         Func<BackupJob, BackupJob> update,
-        Func<MetaSnapshot, IEnumerable<MetaChange>> others,
+        Func<CatalogSnapshot, IEnumerable<MetaChange>> others,
         CancellationToken cancellationToken
     ) =>
         ChangeAsync(
@@ -116,7 +116,7 @@ internal sealed class BackupJobs(
     public async Task FinishAsync(
         BackupJob done,
         long bytes,
-        Func<MetaSnapshot, IEnumerable<MetaChange>> others,
+        Func<CatalogSnapshot, IEnumerable<MetaChange>> others,
         CancellationToken cancellationToken
     )
     {
@@ -155,7 +155,7 @@ internal sealed class BackupJobs(
     /// </summary>
     /// <returns>The stored answer if the idempotency key has taken effect before.</returns>
     private async Task<ReadOnlyMemory<byte>?> ChangeAsync(
-        Func<MetaSnapshot, IEnumerable<MetaChange>?> decide,
+        Func<CatalogSnapshot, IEnumerable<MetaChange>?> decide,
         long nextRangeId,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken

@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Backups;
 /// <param name="previous">The backup that this one continues; null for none.</param>
 internal sealed class BackupSteps(
     KeyspaceTransfer transfer,
-    MetaSnapshot snapshot,
+    CatalogSnapshot snapshot,
     Timestamp at,
     BackupRequest request,
     BackupManifest? previous

@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Backups;
 internal sealed class JobRun(
     BackupJob job,
     BackupJobs jobs,
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     long bytesPerSecond,
     TimeProvider time,
@@ -94,14 +94,14 @@ internal sealed class JobRun(
     }
 
     /// <summary>Changes rows of the catalog, unless the job has ended.</summary>
-    public Task ChangeAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) =>
+    public Task ChangeAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>
         jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
 
     /// <inheritdoc cref="BackupJobs.SetFenceAsync"/>
     public Task SetFenceAsync(FenceState fence) => RetryAsync(() => jobs.SetFenceAsync(job.Id, fence, stopping));
 
     /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
-    public Task FinishAsync(Func<MetaSnapshot, IEnumerable<MetaChange>> rows) =>
+    public Task FinishAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>
         RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
 
     /// <summary>Ends the job as failed, unless it has ended.</summary>

@@ -17,7 +17,7 @@ namespace GrainDb.Grains.Backups;
 internal sealed class JobRunner(
     NodeOptions node,
     BackupJobs jobs,
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     TimeProvider time,
     ILogger<JobRunner> logger

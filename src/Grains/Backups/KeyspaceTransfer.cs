@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Backups;
 /// move and change leaders meanwhile.
 /// </summary>
 internal sealed class KeyspaceTransfer(
-    MetaCache meta,
+    CatalogCache meta,
     RangeCalls calls,
     EventualPartitions partitions,
     EventualTransport transport,
@@ -28,7 +28,7 @@ internal sealed class KeyspaceTransfer(
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Finds the same keyspace with the same history in a newer view.</summary>
-    public static KeyspaceMap Find(MetaSnapshot snapshot, KeyspaceMap map) =>
+    public static KeyspaceMap Find(CatalogSnapshot snapshot, KeyspaceMap map) =>
         snapshot.FindKeyspace(map.Keyspace.Name) switch
         {
             { IsGoing: false } found when found.HistoryId == map.HistoryId => found,
@@ -43,7 +43,7 @@ internal sealed class KeyspaceTransfer(
     /// Whether enough replicas have restored states: a majority in every region, because a read at level local asks
     /// only its own.
     /// </summary>
-    public static bool IsRestored(MetaSnapshot snapshot, RangeDescriptor partition, Predicate<Guid> hasStates) =>
+    public static bool IsRestored(CatalogSnapshot snapshot, RangeDescriptor partition, Predicate<Guid> hasStates) =>
         PartitionPages.IsQuorum(
             new PartitionConfiguration(partition.Generation, partition.Replicas, [], [])
             {

@@ -33,7 +33,7 @@ internal sealed record RestorePlan(
     public static RestorePlan Of(
         RestoreRequest request,
         IReadOnlyList<BackupFile> chain,
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         string ownRegion
     )
     {
@@ -202,7 +202,7 @@ internal sealed record RestorePlan(
         KeyspaceDescriptor saved,
         string? name,
         Timestamp at,
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         string ownRegion
     )
     {

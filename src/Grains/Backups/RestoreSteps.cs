@@ -24,7 +24,7 @@ namespace GrainDb.Grains.Backups;
 internal sealed class RestoreSteps(
     KeyspaceTransfer transfer,
     KeyspaceCatalog catalog,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     CopyRoom room,
     CoordinatorContext context,
@@ -59,8 +59,8 @@ internal sealed class RestoreSteps(
     /// again.
     /// </summary>
     internal static IEnumerable<MetaChange> PlaceAgain(
-        MetaSnapshot before,
-        MetaSnapshot now,
+        CatalogSnapshot before,
+        CatalogSnapshot now,
         IEnumerable<KeyspaceMap> filled
     )
     {
@@ -74,7 +74,7 @@ internal sealed class RestoreSteps(
     }
 
     private static IEnumerable<MetaChange> InState(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IEnumerable<KeyspaceMap> maps,
         KeyspaceState state
     ) => maps.Select(map => MetaChange.Put(KeyspaceTransfer.Find(snapshot, map).Keyspace, state));

@@ -11,7 +11,7 @@ namespace GrainDb.Grains.Changes;
 
 /// <summary>Opens change feeds on this node.</summary>
 internal sealed class ChangeFeed(
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     RangeCalls calls,
     HybridLogicalClock clock,

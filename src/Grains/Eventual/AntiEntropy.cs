@@ -25,7 +25,7 @@ internal sealed class AntiEntropy(
     EventualReplacement replacement,
     EventualDeparture departure,
     EventualInstruments instruments,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     EventualOptions options,
     HybridLogicalClock clock,
@@ -55,7 +55,7 @@ internal sealed class AntiEntropy(
 
     private readonly ConcurrentDictionary<RangeId, RepairSchedule> _schedules = new();
     private HashSet<string> _seen = new(StringComparer.Ordinal);
-    private MetaSnapshot? _swept;
+    private CatalogSnapshot? _swept;
     private int _running;
     private int _runningMultiRegion;
 

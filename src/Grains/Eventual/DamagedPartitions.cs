@@ -63,10 +63,10 @@ internal sealed class DamagedPartitions(
         return host.SetAsideAsync(range, replica);
     }
 
-    private List<GivenUpReplica> OwnConsents(MetaSnapshot snapshot) =>
+    private List<GivenUpReplica> OwnConsents(CatalogSnapshot snapshot) =>
         [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == node.Name).Distinct()];
 
-    private async Task GiveUpAsync(MetaSnapshot snapshot, CancellationToken stopping)
+    private async Task GiveUpAsync(CatalogSnapshot snapshot, CancellationToken stopping)
     {
         List<GivenUpReplica> ended = [];
         foreach (var consent in OwnConsents(snapshot))

@@ -17,7 +17,7 @@ internal sealed class EventualCoordinator(
     EventualHost host,
     EventualPartitions partitions,
     EventualTransport transport,
-    MetaCache meta,
+    CatalogCache meta,
     EventualOptions options,
     HybridLogicalClock clock,
     TimeProvider time

@@ -22,7 +22,7 @@ internal sealed class EventualDeparture(
     EventualHost host,
     EventualPartitions partitions,
     EventualTransport transport,
-    MetaCache meta,
+    CatalogCache meta,
     EventualOptions options,
     TimeProvider time,
     ILogger<EventualDeparture> logger
@@ -84,7 +84,7 @@ internal sealed class EventualDeparture(
     }
 
     /// <summary>A replica is reinstated only by the rows on which that was decided.</summary>
-    private static bool Ends(MetaSnapshot snapshot, Attempt attempt)
+    private static bool Ends(CatalogSnapshot snapshot, Attempt attempt)
     {
         var (left, verdict) = attempt;
         var leaving = snapshot.FindMove(left.Move.Range)?.Leaving ?? [];
@@ -97,7 +97,7 @@ internal sealed class EventualDeparture(
         };
     }
 
-    private static IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, Attempt attempt)
+    private static IEnumerable<MetaChange> RowsOf(CatalogSnapshot snapshot, Attempt attempt)
     {
         var (id, replica) = (attempt.Left.Move.Range, attempt.Left.Replica);
         var move = snapshot.FindMove(id)!;
@@ -155,7 +155,7 @@ internal sealed class EventualDeparture(
         return [.. await Task.WhenAll(attempts)];
     }
 
-    private IEnumerable<LeftReplica> FindLeft(MetaSnapshot? snapshot)
+    private IEnumerable<LeftReplica> FindLeft(CatalogSnapshot? snapshot)
     {
         foreach (var move in snapshot?.Moves ?? [])
         {

@@ -31,7 +31,7 @@ internal sealed record EventualPartition(
 }
 
 /// <summary>Partitions of active eventual keyspaces by this node's view of the catalog.</summary>
-internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
+internal sealed class EventualPartitions(NodeOptions node, CatalogCache meta)
 {
     /// <summary>
     /// Nodes of each region that have no replica and may keep hints for a partition: more than can be down while it
@@ -52,7 +52,7 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
     /// others would then refuse its states. The wait for a lost node ends, unless the partition has no replica in its
     /// region now: that region may be cut off, and hold the only copies of what it writes meanwhile.
     /// </summary>
-    public static bool AwaitsHandOver(MetaSnapshot snapshot, RangeDescriptor range, Func<string, bool> isLive) =>
+    public static bool AwaitsHandOver(CatalogSnapshot snapshot, RangeDescriptor range, Func<string, bool> isLive) =>
         (snapshot.FindMove(range.Id)?.Leaving ?? []).Any(left =>
             snapshot.Members.Any(member => member.Name == left.Node)
             && (
@@ -71,12 +71,12 @@ internal sealed class EventualPartitions(NodeOptions node, MetaCache meta)
         return _view = new View(snapshot, node.Name);
     }
 
-    private sealed class View(MetaSnapshot snapshot, string node)
+    private sealed class View(CatalogSnapshot snapshot, string node)
     {
         private readonly ConcurrentDictionary<RangeId, EventualPartition?> _known = new();
         private IReadOnlyList<EventualPartition>? _own;
 
-        public MetaSnapshot Snapshot => snapshot;
+        public CatalogSnapshot Snapshot => snapshot;
 
         public EventualPartition? Find(RangeId partition) =>
             _known.TryGetValue(partition, out var known) ? known : _known[partition] = Make(partition);

@@ -25,7 +25,7 @@ internal sealed class EventualReplacement(
     NodeOptions node,
     NodeStorage storage,
     EventualPartitions partitions,
-    MetaCache meta,
+    CatalogCache meta,
     TimeProvider time,
     ILogger<EventualReplacement> logger
 )
@@ -98,7 +98,7 @@ internal sealed class EventualReplacement(
         return !hasLeft && storage.FindReplica(partition.Range.Id)?.Id != wanted;
     }
 
-    private IEnumerable<MetaChange> Replace(MetaSnapshot snapshot, EventualPartition partition)
+    private IEnumerable<MetaChange> Replace(CatalogSnapshot snapshot, EventualPartition partition)
     {
         var (range, old) = (partition.Range, partition.On(node.Name)!);
         var fresh = new ReplicaDescriptor(

@@ -26,7 +26,7 @@ internal sealed class EventualStore(
     EventualCoordinator coordinator,
     EventualTransport transport,
     ConflictSearch conflicts,
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     LiveNodes live,
     HybridLogicalClock clock,

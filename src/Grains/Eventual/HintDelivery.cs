@@ -19,7 +19,7 @@ internal sealed class HintDelivery(
     EventualTransport transport,
     EventualPartitions partitions,
     EventualInstruments instruments,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     EventualOptions options,
     TimeProvider time,
@@ -72,7 +72,7 @@ internal sealed class HintDelivery(
             store.Checkpoint(stopping);
     }
 
-    private async Task HandOffAsync(HintStore store, MetaSnapshot snapshot, CancellationToken stopping)
+    private async Task HandOffAsync(HintStore store, CatalogSnapshot snapshot, CancellationToken stopping)
     {
         // Hints for a node that will not come back go to those that took its place.
         var handoff = new Handoff(store, transport, ConfigurationOf, options, Time);

@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Failover;
 /// </summary>
 internal sealed class FailoverDriver(
     IReplicaStore store,
-    MetaCache meta,
+    CatalogCache meta,
     FailoverFence fence,
     NodeResolutions resolutions,
     SuccessorFilling filling,
@@ -41,7 +41,7 @@ internal sealed class FailoverDriver(
     /// decisions that wait, as in a crash; anchors send theirs again. It does that in two rounds, because coordinators
     /// were about to add some.
     /// </summary>
-    private void DropDecisions(MetaSnapshot snapshot)
+    private void DropDecisions(CatalogSnapshot snapshot)
     {
         if (fence.FindUnanswered(snapshot) is not { } failover)
             return;

@@ -31,7 +31,7 @@ namespace GrainDb.Grains.Failover;
 /// <c>u8 0 | transaction</c>, and the intents of such a transaction are listed as versions.
 /// </summary>
 internal sealed class LostWriteStore(
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     KeyspaceCatalog keyspaces,
     SystemTransactions transactions,

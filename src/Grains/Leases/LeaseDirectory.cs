@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Leases;
 namespace GrainDb.Grains.Leases;
 
 /// <summary>Leases as this node shows them to operators.</summary>
-internal sealed class LeaseDirectory(ILeaseRanges ranges, MetaCache meta, TimeProvider time) : ILeaseDirectory
+internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache meta, TimeProvider time) : ILeaseDirectory
 {
     private readonly LeaseListing _listing = new(ranges, time);
     private readonly LeaseOperations _operations = new(ranges);

@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Leases;
 /// </summary>
 internal sealed class LeaseHomes(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     KeyspaceCatalog catalog,
     TimeProvider time

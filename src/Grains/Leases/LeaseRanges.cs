@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Leases;
 internal sealed class LeaseRanges(
     IKeyValueStore keys,
     SystemTransactions transactions,
-    MetaCache meta,
+    CatalogCache meta,
     RangeCalls calls
 ) : ILeaseRanges
 {
@@ -81,7 +81,7 @@ internal sealed class LeaseRanges(
             )
         );
 
-        ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts sent) =>
+        ValueTask<WriteResult> AttemptAsync(CatalogSnapshot snapshot, WriteAttempts sent) =>
             snapshot.FindActive(keyspace) is { Ranges: [var range] }
                 ? calls
                     .Leader(range.Id)

@@ -20,7 +20,7 @@ internal sealed class LeaseStore(
     ILeaseRanges ranges,
     RefusalRanges refusals,
     LeaseHomes homes,
-    MetaCache meta,
+    CatalogCache meta,
     NodeStorage storage,
     CoordinatorContext clients,
     TimeProvider time

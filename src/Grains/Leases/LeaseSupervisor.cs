@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Leases;
 /// </summary>
 internal sealed partial class LeaseSupervisor(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     LocalRanges local,
     ILeaseRanges ranges,
     TimeProvider time,
@@ -36,7 +36,7 @@ internal sealed partial class LeaseSupervisor(
     );
 
     private volatile Dictionary<RangeLeader, (ReaperDriver Driver, Task Running)> _reapers = [];
-    private (MetaSnapshot? Of, RangeDescriptor[] Ranges) _found = (null, []);
+    private (CatalogSnapshot? Of, RangeDescriptor[] Ranges) _found = (null, []);
 
     protected override TimeSpan Period => Interval;
 

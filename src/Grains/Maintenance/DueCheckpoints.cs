@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Maintenance;
 /// </summary>
 internal sealed class DueCheckpoints(
     NodeReplicas replicas,
-    MetaCache meta,
+    CatalogCache meta,
     StorageOptions options,
     TimeProvider time,
     ILogger<DueCheckpoints> logger

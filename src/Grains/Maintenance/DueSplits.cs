@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class DueSplits(
     NodeOptions node,
     LocalRanges local,
-    MetaCache meta,
+    CatalogCache meta,
     RangeSplits splits,
     TimeProvider time,
     ILogger<DueSplits> logger

@@ -19,7 +19,7 @@ internal sealed class IdleGarbage(
     NodeOptions node,
     ReplicaHost host,
     NodeStorage storage,
-    MetaCache meta,
+    CatalogCache meta,
     GarbageCollection garbage,
     StorageOptions options,
     Elections elections,

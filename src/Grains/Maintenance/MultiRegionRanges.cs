@@ -20,7 +20,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class MultiRegionRanges(
     NodeOptions node,
     ReplicaHost host,
-    MetaCache meta,
+    CatalogCache meta,
     TimeProvider time,
     ILogger<MultiRegionRanges> logger
 ) : BackgroundLoop(time, logger)
@@ -33,7 +33,7 @@ internal sealed class MultiRegionRanges(
     private volatile View? _view;
     private bool _hasSaveFailed;
 
-    private sealed record View(MetaSnapshot Snapshot, FrozenDictionary<RangeId, RangeDescriptor> Ranges);
+    private sealed record View(CatalogSnapshot Snapshot, FrozenDictionary<RangeId, RangeDescriptor> Ranges);
 
     /// <summary>The ranges that span regions and have a voter or a reader on this node.</summary>
     private FrozenDictionary<RangeId, RangeDescriptor> Here

@@ -21,7 +21,7 @@ internal sealed class RangeMaintenance(
     NodeReplicas replicas,
     NodeStorage storage,
     MultiRegionRanges multiRegion,
-    MetaCache meta,
+    CatalogCache meta,
     GarbageCollection garbage,
     IdleGarbage idleGarbage,
     StorageOptions options,

@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class RunMerges(
     NodeStorage storage,
     NodeReplicas replicas,
-    MetaCache meta,
+    CatalogCache meta,
     StorageOptions options,
     TimeProvider time,
     ILogger<RunMerges> logger

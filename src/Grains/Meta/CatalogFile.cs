@@ -78,7 +78,7 @@ internal sealed partial class CatalogFile(
     }
 
     /// <returns>Null if the bytes are no copy of this node's database.</returns>
-    public (MetaSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
+    public (CatalogSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
     {
         try
         {
@@ -87,7 +87,7 @@ internal sealed partial class CatalogFile(
                 || JsonSerializer.Deserialize(copy, Json.Default.Content) is not { Format: Format } content
             )
                 return null;
-            var snapshot = MetaSnapshot.FromRows(content.Rows.Select(row => row.ToItem()));
+            var snapshot = CatalogSnapshot.FromRows(content.Rows.Select(row => row.ToItem()));
             return snapshot.Catalog.DatabaseId == storage.Identity.DatabaseId
                 ? (snapshot, (time.GetUtcNow() - content.ConfirmedAt).Duration())
                 : null;

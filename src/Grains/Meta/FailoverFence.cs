@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Meta;
 /// Keeps what a forced failover lost out of the ranges that stay: commits of the old home, and work that has read its
 /// lost writes. Thread-safe.
 /// </summary>
-internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogicalClock clock)
+internal sealed class FailoverFence(NodeOptions node, CatalogCache meta, HybridLogicalClock clock)
 {
     /// <summary>
     /// With an older view, a node shares no transactions with other regions. An election of the catalog takes much
@@ -28,7 +28,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     /// The newest failover, unless this node has acted on it; otherwise null. A node in any region may have coordinated
     /// a lost commit, but not one that has known of the failover since its start.
     /// </summary>
-    public FailoverRow? FindUnanswered(MetaSnapshot snapshot) =>
+    public FailoverRow? FindUnanswered(CatalogSnapshot snapshot) =>
         snapshot.Failovers is [.., var last] && last.Id != _actedOn && last.Id != meta.FailoverBeforeStart
             ? last
             : null;
@@ -40,7 +40,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     /// Returns the last timestamp at which this node may have routed by a view from before the newest failover; zero
     /// without failovers.
     /// </summary>
-    public Timestamp Observe(MetaSnapshot snapshot)
+    public Timestamp Observe(CatalogSnapshot snapshot)
     {
         var switched = snapshot.Failovers is [.., var last] ? last.SwitchedAt : Timestamp.Zero;
         if (_seen is { } known && known.SwitchedAt >= switched)
@@ -54,7 +54,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     }
 
     /// <summary>Why a transaction of this node must not go on: it may have read lost writes. Null if it may.</summary>
-    public Failure? CheckTransaction(MetaSnapshot snapshot, TransactionId transaction) =>
+    public Failure? CheckTransaction(CatalogSnapshot snapshot, TransactionId transaction) =>
         !transaction.IsNone && transaction.Began <= Observe(snapshot)
             ? Failure.NotApplied(
                 ErrorCode.TransactionConflict,
@@ -66,7 +66,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
             : null;
 
     /// <summary>Why a snapshot cannot be scanned: earlier pages may have shown lost writes. Null if it can.</summary>
-    public Failure? CheckSnapshot(MetaSnapshot snapshot, KeyspaceMap map, Timestamp asOf)
+    public Failure? CheckSnapshot(CatalogSnapshot snapshot, KeyspaceMap map, Timestamp asOf)
     {
         var learnedAt = Observe(snapshot);
         foreach (var failover in map.Failovers)
@@ -93,7 +93,7 @@ internal sealed class FailoverFence(NodeOptions node, MetaCache meta, HybridLogi
     /// Why this node must not have a range prepare, decide or resolve a transaction of several ranges now; null if it
     /// may.
     /// </summary>
-    public Failure? CheckSharing(MetaSnapshot snapshot, RangeDescriptor range)
+    public Failure? CheckSharing(CatalogSnapshot snapshot, RangeDescriptor range)
     {
         if (!snapshot.HasReaders && snapshot.Failovers.Count == 0)
             return null;

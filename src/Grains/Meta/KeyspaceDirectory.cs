@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Grains.Meta;
 
 /// <summary>The keyspaces out of this node's view of the catalog.</summary>
-internal sealed class KeyspaceDirectory(MetaRequests requests, MetaCache meta, NodeOptions node, ILeaderHost host)
+internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache meta, NodeOptions node, ILeaderHost host)
     : IKeyspaceDirectory
 {
     public async ValueTask<KeyspaceDescriptor?> FindAsync(

@@ -9,11 +9,11 @@ namespace GrainDb.Grains.Meta;
 /// node acknowledges a write only if it has seen no fence since the write began. So each acknowledged write was applied
 /// before that check, which finds it.
 /// </summary>
-internal readonly struct WriteFence(MetaCache meta)
+internal readonly struct WriteFence(CatalogCache meta)
 {
     private const string Replacing = "a restore is replacing the keyspaces of the first start";
 
-    private readonly MetaSnapshot? _before = meta.Current;
+    private readonly CatalogSnapshot? _before = meta.Current;
 
     /// <summary>Why the write must not begin; null if it may.</summary>
     public Failure? Refusal =>

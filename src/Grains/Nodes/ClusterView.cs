@@ -174,7 +174,7 @@ internal sealed partial class ClusterView(
     }
 
     private async Task<IEnumerable<RangeStatus>> BuildStatusesAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         List<RangeDescriptor> ranges,
         CancellationToken cancellationToken
     )
@@ -384,7 +384,7 @@ internal sealed partial class ClusterView(
 
     private static Failure Unanswered => Failure.Unknown(ErrorCode.OutcomeUnknown, "the range did not answer in time");
 
-    private static KeyspaceFamily FamilyOf(MetaSnapshot snapshot, RangeDescriptor range) =>
+    private static KeyspaceFamily FamilyOf(CatalogSnapshot snapshot, RangeDescriptor range) =>
         snapshot.FindKeyspace(range.Keyspace)?.Keyspace.Family ?? KeyspaceFamily.Strong;
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));

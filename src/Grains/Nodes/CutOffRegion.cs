@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Nodes;
 internal sealed class CutOffRegion(
     NodeOptions node,
     NodeStorage storage,
-    MetaCache meta,
+    CatalogCache meta,
     CatalogFile file,
     BuiltInSagas sagas,
     LiveNodes live,

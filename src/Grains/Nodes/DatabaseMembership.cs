@@ -28,7 +28,7 @@ internal sealed class DatabaseMembership(
     NodeOptions node,
     NodeStorage storage,
     NodeReplicas replicas,
-    MetaCache meta,
+    CatalogCache meta,
     MetaFormation formation,
     CutOffRegion cutOff,
     KeyspaceCatalog keyspaces,
@@ -106,7 +106,7 @@ internal sealed class DatabaseMembership(
         if (meta.IsSuperseded)
         {
             await Task.WhenAll(storage.KnownRanges().Select(range => replicas.HostOf(range).RetireAsync(range)));
-            return MetaCache.Superseded;
+            return CatalogCache.Superseded;
         }
 
         var snapshot = await FetchOrCreateAsync(cancellationToken);
@@ -147,18 +147,18 @@ internal sealed class DatabaseMembership(
     /// Whether the database has only the keyspaces of its first start. A node of a database in use is ready even while
     /// a new system keyspace is being created.
     /// </summary>
-    private static bool HasOnlyDefaults(MetaSnapshot snapshot) => snapshot.KeyspaceRows.All(IsOfFirstStart);
+    private static bool HasOnlyDefaults(CatalogSnapshot snapshot) => snapshot.KeyspaceRows.All(IsOfFirstStart);
 
     private static bool IsOfFirstStart(KeyspaceRow row) =>
         row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
 
-    private static string? FindMissingKeyspace(MetaSnapshot snapshot) =>
+    private static string? FindMissingKeyspace(CatalogSnapshot snapshot) =>
         SystemKeyspaces.Later.FirstOrDefault(keyspace => snapshot.FindActive(keyspace.Name) is null) is { } later
             ? $"keyspace {later.Name} is being created"
         : !snapshot.Catalog.HadCache ? $"the keyspace '{SystemKeyspaces.Cache}' is being created"
         : null;
 
-    private async Task<MetaSnapshot> FetchOrCreateAsync(CancellationToken cancellationToken)
+    private async Task<CatalogSnapshot> FetchOrCreateAsync(CancellationToken cancellationToken)
     {
         var notFormed = await formation.FormAsync(cancellationToken);
         try
@@ -196,7 +196,7 @@ internal sealed class DatabaseMembership(
     /// Writes the node's row if it is new or lacks current facts about the node. Weight and state stay as the row has
     /// them.
     /// </summary>
-    private async Task<MetaSnapshot> RegisterAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task<CatalogSnapshot> RegisterAsync(CatalogSnapshot snapshot, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -255,14 +255,14 @@ internal sealed class DatabaseMembership(
     }
 
     /// <summary>Whether a recovery has left a replica that no node will use or delete.</summary>
-    private bool IsKeptForOperator(MetaSnapshot snapshot, RangeId range) =>
+    private bool IsKeptForOperator(CatalogSnapshot snapshot, RangeId range) =>
         snapshot.Catalog.HasSkipped(range)
         || (
             snapshot.FindSuccession(range) is { KeptUpTo: not null }
             && replicas.HostOf(range).Report(range, Guid.Empty).State == ReplicaState.Broken
         );
 
-    private async Task FinishKeyspacesAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task FinishKeyspacesAsync(CatalogSnapshot snapshot, CancellationToken cancellationToken)
     {
         // The node's start does not wait for the next tick of the KeyspaceJob.
         foreach (
@@ -339,7 +339,7 @@ internal sealed class DatabaseMembership(
     }
 
     /// <summary>Deletes the files of deleted ranges.</summary>
-    private async Task RemoveOrphansAsync(MetaSnapshot snapshot)
+    private async Task RemoveOrphansAsync(CatalogSnapshot snapshot)
     {
         foreach (var range in storage.KnownRanges())
         {

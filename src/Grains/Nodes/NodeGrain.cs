@@ -55,7 +55,7 @@ internal sealed class NodeGrain(
     RunningSagas sagas,
     HealthMonitor health,
     CatalogFile catalog,
-    MetaCache meta,
+    CatalogCache meta,
     TimeProvider time
 ) : Grain, INodeGrain
 {

@@ -19,7 +19,7 @@ internal sealed partial class OldNodeWatch(
     NodeOptions node,
     NodeStorage storage,
     LiveNodes live,
-    MetaCache meta,
+    CatalogCache meta,
     IGrainFactory grains,
     TimeProvider time,
     ILogger<OldNodeWatch> logger

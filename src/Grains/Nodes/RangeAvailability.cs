@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>Metrics of ranges that cannot serve.</summary>
-internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, MetaCache meta, LiveNodes live)
+internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, CatalogCache meta, LiveNodes live)
     : NodeMeter(node)
 {
     private readonly string _node = node.Name;

@@ -13,7 +13,7 @@ internal static class RangeStatusBuilder
 {
     /// <summary>Adds what only the catalog knows. No range gets replicas while a node is too old for that.</summary>
     public static IEnumerable<RangeStatus> BuildAll(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IEnumerable<RangeDescriptor> ranges,
         NodeReports reports
     )
@@ -81,7 +81,11 @@ internal static class RangeStatusBuilder
     }
 
     /// <summary>A reader is complete if it has a snapshot to serve, and is not far behind.</summary>
-    private static string[]? FindRegionsWithoutCopy(MetaSnapshot snapshot, RangeDescriptor range, NodeReports reports)
+    private static string[]? FindRegionsWithoutCopy(
+        CatalogSnapshot snapshot,
+        RangeDescriptor range,
+        NodeReports reports
+    )
     {
         if (
             range.Id == RangeId.Meta
@@ -100,7 +104,7 @@ internal static class RangeStatusBuilder
     }
 
     /// <summary>Adds the regions of anchors, which a leader knows only by their ids.</summary>
-    private static RangeStatus WithAnchorRegions(this RangeStatus status, MetaSnapshot snapshot) =>
+    private static RangeStatus WithAnchorRegions(this RangeStatus status, CatalogSnapshot snapshot) =>
         status with
         {
             Undecided = status

@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Nodes;
 /// </summary>
 internal sealed class RegionInstruments(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     ReplicaHost host,
     LocalRanges local,
@@ -114,7 +114,7 @@ internal sealed class RegionInstruments(
                 ));
 
     private IEnumerable<(string Home, string Region, bool IsComplete)> CopiesOf(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeLeader leader
     )
     {
@@ -128,7 +128,7 @@ internal sealed class RegionInstruments(
         return rule.Readers.Select(region => (rule.Home, region, placement.HasCopyIn(region)));
     }
 
-    private static string? HomeOf(MetaSnapshot snapshot, RangeLeader leader) =>
+    private static string? HomeOf(CatalogSnapshot snapshot, RangeLeader leader) =>
         snapshot.RuleOf(snapshot.FindRange(leader.Range) ?? leader.Descriptor)?.Home;
 
     private static long LackedBy(RangeLeader leader, Guid reader) =>

@@ -11,7 +11,7 @@ namespace GrainDb.Grains.Nodes;
 /// <param name="reports">The reports of replicas, by their ids.</param>
 /// <param name="now">The present.</param>
 internal sealed class RegionStatusBuilder(
-    MetaSnapshot snapshot,
+    CatalogSnapshot snapshot,
     IReadOnlyDictionary<Guid, ReplicaReport> reports,
     Timestamp now
 )

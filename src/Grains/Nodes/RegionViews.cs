@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Nodes;
 /// </summary>
 internal sealed class RegionViews(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     HybridLogicalClock clock,
     IGrainFactory grains,

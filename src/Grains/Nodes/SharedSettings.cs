@@ -37,7 +37,7 @@ internal sealed partial class SharedSettings(NodeOptions node, LiveNodes live, I
         row?.Settings is { } stored && stored.Count == _own.Count && !stored.Except(_own).Any() ? stored : _own;
 
     /// <summary>Logs each new difference among the live nodes, and the end of the last one.</summary>
-    public void Compare(MetaSnapshot snapshot)
+    public void Compare(CatalogSnapshot snapshot)
     {
         var differences = SettingDifferences.Describe(
             snapshot.Members.Where(row => live.Find(row.Name) is not null).Select(row => (row.Name, row.Settings))

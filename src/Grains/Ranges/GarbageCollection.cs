@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Ranges;
 /// <summary>
 /// Raises a range's GC threshold to now minus its keyspace's retention, and collects in slices between other work.
 /// </summary>
-internal sealed class GarbageCollection(MetaCache meta, NodeStorage storage, HybridLogicalClock clock)
+internal sealed class GarbageCollection(CatalogCache meta, NodeStorage storage, HybridLogicalClock clock)
 {
     private const int KeysPerSlice = 2_000;
 

@@ -25,7 +25,7 @@ internal sealed class KeyRangeGrain(
     LeaderRoutes routes,
     Elections elections,
     LiveNodes live,
-    MetaCache meta
+    CatalogCache meta
 ) : LeaderOperations, IGrainBase, IKeyRangeGrain
 {
     public IGrainContext GrainContext => context;

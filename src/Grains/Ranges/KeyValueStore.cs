@@ -20,7 +20,7 @@ namespace GrainDb.Grains.Ranges;
 /// <see cref="RangeCalls"/>.
 /// </summary>
 internal sealed class KeyValueStore(
-    MetaCache meta,
+    CatalogCache meta,
     MetaRequests requests,
     LocalRanges local,
     RangeCalls calls,
@@ -132,7 +132,7 @@ internal sealed class KeyValueStore(
         KeyWrite write,
         WriteOptions options,
         WriteAttempts attempts,
-        MetaSnapshot? firstView,
+        CatalogSnapshot? firstView,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
@@ -143,7 +143,7 @@ internal sealed class KeyValueStore(
             )
         );
 
-        ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts sent)
+        ValueTask<WriteResult> AttemptAsync(CatalogSnapshot snapshot, WriteAttempts sent)
         {
             if (Route(snapshot, keyspace, write.Key, out var range, out var routingKey) is { } failure)
                 return new(WriteResult.Failed(failure));
@@ -169,7 +169,7 @@ internal sealed class KeyValueStore(
     }
 
     /// <summary>Refuses a number of regions that the range's rule can never give.</summary>
-    private static Failure? CheckRegions(MetaSnapshot snapshot, RangeDescriptor range, int wanted)
+    private static Failure? CheckRegions(CatalogSnapshot snapshot, RangeDescriptor range, int wanted)
     {
         var rule = snapshot.RuleOf(range);
         var voting = rule is { Survive: Survival.Region } ? range.Nodes.Select(snapshot.RegionOf) : [];
@@ -262,7 +262,7 @@ internal sealed class KeyValueStore(
                 [RangeOf(snapshot, keyspace, key)]
             );
 
-        async ValueTask<HistoryResult> ReadAsync(MetaSnapshot snapshot)
+        async ValueTask<HistoryResult> ReadAsync(CatalogSnapshot snapshot)
         {
             if (Route(snapshot, keyspace, key, out var range, out var routingKey) is { } failure)
                 return HistoryResult.Failed(failure);
@@ -359,7 +359,7 @@ internal sealed class KeyValueStore(
     }
 
     private static Failure? Route(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         string keyspace,
         ReadOnlyMemory<byte> key,
         out RangeDescriptor? range,
@@ -385,7 +385,7 @@ internal sealed class KeyValueStore(
         return null;
     }
 
-    private static RangeDescriptor? RangeOf(MetaSnapshot snapshot, string keyspace, ReadOnlyMemory<byte> key) =>
+    private static RangeDescriptor? RangeOf(CatalogSnapshot snapshot, string keyspace, ReadOnlyMemory<byte> key) =>
         Route(snapshot, keyspace, key, out var range, out _) is null ? range : null;
 
     private static Failure? FamilyFailure(KeyspaceMap map) =>

@@ -10,7 +10,7 @@ internal static class NearestReplicas
     /// The node's own replica; else a live one in its region; else the first live one, voters before readers. Null if
     /// none is up.
     /// </summary>
-    public static string? First(MetaSnapshot snapshot, RangeDescriptor range, string node, Func<string, bool> isLive)
+    public static string? First(CatalogSnapshot snapshot, RangeDescriptor range, string node, Func<string, bool> isLive)
     {
         if ((range.On(node) ?? range.ReaderOn(node)) is not null)
             return node;
@@ -25,7 +25,7 @@ internal static class NearestReplicas
         range.AllReplicas.Select(replica => replica.Node).Where(isLive);
 
     /// <summary>Whether the node's region has a replica of a range whose preferred leader is elsewhere.</summary>
-    public static bool IsNearerThanLeader(MetaSnapshot snapshot, RangeDescriptor range, string node) =>
+    public static bool IsNearerThanLeader(CatalogSnapshot snapshot, RangeDescriptor range, string node) =>
         snapshot.Regions.Count > 1
         && snapshot.RegionOf(node) is { } region
         && snapshot.RegionOf(range.Replicas[0].Node) != region

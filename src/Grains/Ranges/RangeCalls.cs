@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Ranges;
 /// write is also repeated after an attempt without an answer, if the range knows it by its id or its idempotency key.
 /// Transactions repeat their steps themselves.
 /// </summary>
-internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvider time, ILogger<RangeCalls> logger)
+internal sealed class RangeCalls(CatalogCache meta, LeaderRoutes routes, TimeProvider time, ILogger<RangeCalls> logger)
     : IRangeCloser
 {
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(250));
@@ -55,10 +55,10 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// <param name="needs">As for <see cref="RunAsync"/>.</param>
     public async ValueTask<WriteResult> WriteAsync(
         WriteAttempts attempts,
-        Func<MetaSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt,
+        Func<CatalogSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt,
         TimeBudget budget,
         CancellationToken cancellationToken,
-        Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
+        Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
     )
     {
         for (var failed = 1; ; failed++)
@@ -91,12 +91,12 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     /// The ranges that the operation needs. If one has lost its majority, the failure names the lost replicas.
     /// </param>
     public async ValueTask<TResult> RunAsync<TResult>(
-        Func<MetaSnapshot, ValueTask<TResult>> attempt,
+        Func<CatalogSnapshot, ValueTask<TResult>> attempt,
         bool isWrite,
         bool waitsForLeader,
         TimeSpan timeout,
         CancellationToken cancellationToken,
-        Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
+        Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
     )
         where TResult : IFailable<TResult>?
     {
@@ -172,7 +172,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     }
 
     private async ValueTask<TResult> AttemptAsync<TResult>(
-        Func<MetaSnapshot, ValueTask<TResult>> attempt,
+        Func<CatalogSnapshot, ValueTask<TResult>> attempt,
         TimeSpan left,
         CancellationToken cancellationToken
     )
@@ -186,7 +186,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
     }
 
     /// <summary>Nothing was proposed yet, so running out of time here is no unknown outcome.</summary>
-    private async Task<MetaSnapshot> FetchAsync(TimeSpan left, CancellationToken cancellationToken)
+    private async Task<CatalogSnapshot> FetchAsync(TimeSpan left, CancellationToken cancellationToken)
     {
         try
         {
@@ -200,7 +200,7 @@ internal sealed class RangeCalls(MetaCache meta, LeaderRoutes routes, TimeProvid
         }
     }
 
-    private Failure Explain(Failure failure, Func<MetaSnapshot, IEnumerable<RangeDescriptor?>>? needs) =>
+    private Failure Explain(Failure failure, Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs) =>
         failure.Code is ErrorCode.Unavailable or ErrorCode.RangeMoved or ErrorCode.OutcomeUnknown
         && meta.Current is { } snapshot
         && needs

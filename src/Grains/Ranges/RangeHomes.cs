@@ -6,7 +6,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>The grain of a range lives in the region of the first node that can lead it.</summary>
-internal sealed class RangeHomes(MetaCache meta, LiveNodes live, HealthMonitor health, LocalRanges local) : IGrainHomes
+internal sealed class RangeHomes(CatalogCache meta, LiveNodes live, HealthMonitor health, LocalRanges local)
+    : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Range);
 

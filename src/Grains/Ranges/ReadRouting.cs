@@ -18,7 +18,7 @@ namespace GrainDb.Grains.Ranges;
 /// </summary>
 internal sealed class ReadRouting(
     NodeOptions node,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     LocalRanges local,
     RangeCalls calls,

@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>Takes the refusals of <see cref="FinalRefusal"/> to the leaders of their ranges.</summary>
-internal sealed class RefusalRanges(MetaCache meta, RangeCalls calls) : IRefusalRanges
+internal sealed class RefusalRanges(CatalogCache meta, RangeCalls calls) : IRefusalRanges
 {
     public async ValueTask<WriteResult> StoreAsync(
         IdempotencyStamp refusal,
@@ -28,7 +28,7 @@ internal sealed class RefusalRanges(MetaCache meta, RangeCalls calls) : IRefusal
         var attempts = new WriteAttempts(WriteId.None, HasKey: true);
         return fence.Confirm(await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken));
 
-        ValueTask<WriteResult> AttemptAsync(MetaSnapshot snapshot, WriteAttempts _)
+        ValueTask<WriteResult> AttemptAsync(CatalogSnapshot snapshot, WriteAttempts _)
         {
             if (snapshot.FindActive(keyspace) is not { } map)
                 return new(

@@ -30,7 +30,7 @@ internal sealed class ReplicaGrain(
     NodeOptions node,
     ReplicaHost host,
     AcceptorCalls calls,
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live
 ) : Grain, IReplicaGrain
 {

@@ -10,7 +10,8 @@ namespace GrainDb.Grains.Ranges;
 /// Picks the silo from the local, immutable view of the catalog. Two silos whose views differ may pick differently:
 /// that costs a wrong placement, which the grain notices when it activates, and never safety.
 /// </summary>
-internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, MetaCache meta) : IPlacementDirector
+internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, CatalogCache meta)
+    : IPlacementDirector
 {
     private static readonly GrainType RangeType = GrainType.Create(GrainTypes.Range);
 

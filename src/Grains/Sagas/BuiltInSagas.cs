@@ -26,7 +26,7 @@ internal sealed class BuiltInSagas(
     /// <summary>
     /// Stores the definitions again if a restore or a forced failover may have lost them. One caller at a time.
     /// </summary>
-    public void Follow(MetaSnapshot snapshot)
+    public void Follow(CatalogSnapshot snapshot)
     {
         if (snapshot.FindActive(SystemKeyspaces.Sagas)?.HistoryId is not { } history)
             return;

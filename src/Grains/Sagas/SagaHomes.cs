@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Sagas;
 /// are in <c>system.sagas</c>. The grain lives in the present home of that keyspace, which a failover changes. Two
 /// activations in two regions do no harm, because only one can append a row.
 /// </summary>
-internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live, HealthMonitor health) : IGrainHomes
+internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes live, HealthMonitor health) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Saga);
 
@@ -40,7 +40,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
             : [];
 
     /// <summary>The keyspaces that the reachable further regions need for their sagas.</summary>
-    public IEnumerable<KeyspaceDescriptor> Needed(MetaSnapshot snapshot) =>
+    public IEnumerable<KeyspaceDescriptor> Needed(CatalogSnapshot snapshot) =>
         snapshot
             .Regions.Where(region => NeedsOwn(snapshot, region) && !live.UnreachableRegions.Contains(region))
             .SelectMany(SystemKeyspaces.OfRegion);
@@ -105,7 +105,7 @@ internal sealed class SagaHomes(NodeOptions node, MetaCache meta, LiveNodes live
     /// <summary>
     /// Regions that share one Orleans cluster cannot go on alone, so they need no keyspaces of their own.
     /// </summary>
-    private bool NeedsOwn(MetaSnapshot snapshot, string region) =>
+    private bool NeedsOwn(CatalogSnapshot snapshot, string region) =>
         live.HasRemoteNodes
         && snapshot.Regions.ElementAtOrDefault(0) != region
         && snapshot.Members.Any(member =>

@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Writes to the keyspaces of sagas, which clients cannot.</summary>
-internal sealed class SagaRows(MetaCache meta, RangeCalls calls, TimeProvider time)
+internal sealed class SagaRows(CatalogCache meta, RangeCalls calls, TimeProvider time)
 {
     private const string ContentType = "application/json";
 

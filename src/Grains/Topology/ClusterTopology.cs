@@ -22,7 +22,7 @@ namespace GrainDb.Grains.Topology;
 internal sealed class ClusterTopology(
     NodeOptions node,
     MetaRequests meta,
-    MetaCache view,
+    CatalogCache view,
     NodeStorage storage,
     LiveNodes live,
     RangeSizes sizes,
@@ -235,7 +235,7 @@ internal sealed class ClusterTopology(
     }
 
     private async Task<OperationView?> TryBeginAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyList<NodeRow> nodes,
         PlacementPlan placement,
         OperationRow operation,
@@ -263,7 +263,7 @@ internal sealed class ClusterTopology(
     /// <exception cref="GrainDbException">
     /// A node that is to be empty would have to keep a range, because there are too few others.
     /// </exception>
-    private static void Check(MetaSnapshot snapshot, IReadOnlyCollection<string> emptied, PlacementPlan placement)
+    private static void Check(CatalogSnapshot snapshot, IReadOnlyCollection<string> emptied, PlacementPlan placement)
     {
         if (RuleProgress.FindLastReaders(snapshot, emptied) is var (keyspace, region))
             throw Failed(
@@ -293,7 +293,7 @@ internal sealed class ClusterTopology(
     }
 
     private async Task<ILookup<RangeId, string>?> FindRefusedAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         CancellationToken cancellationToken
     ) =>
         snapshot.Operations.Any(operation => operation.State == OperationState.Running)
@@ -302,7 +302,7 @@ internal sealed class ClusterTopology(
 
     /// <summary>The view with what only the nodes can tell: whether the operation waits for a majority.</summary>
     private async Task<OperationView> ViewAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         OperationRow operation,
         ILookup<RangeId, string>? refused,
         CancellationToken cancellationToken
@@ -322,7 +322,11 @@ internal sealed class ClusterTopology(
     /// <param name="snapshot">What is.</param>
     /// <param name="operation">The operation.</param>
     /// <param name="refused">Why ranges wait for room; null if the nodes were not asked.</param>
-    private OperationView View(MetaSnapshot snapshot, OperationRow operation, ILookup<RangeId, string>? refused = null)
+    private OperationView View(
+        CatalogSnapshot snapshot,
+        OperationRow operation,
+        ILookup<RangeId, string>? refused = null
+    )
     {
         var noRoom = refused?.FirstOrDefault(range => OperationRows.WaitsFor(snapshot, operation, range.Key))?.First();
         var waitingFor = operation.EndedAt is null ? WhatFor(snapshot, operation) ?? noRoom : null;
@@ -337,7 +341,7 @@ internal sealed class ClusterTopology(
             : shown;
     }
 
-    private string? WhatFor(MetaSnapshot snapshot, OperationRow operation)
+    private string? WhatFor(CatalogSnapshot snapshot, OperationRow operation)
     {
         if (
             operation.FollowsRules

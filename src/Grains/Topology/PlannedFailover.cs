@@ -89,7 +89,7 @@ internal sealed class PlannedFailover(
     /// <exception cref="GrainDbException">
     /// A region or the keyspace is unknown, or the new home cannot hold a keyspace.
     /// </exception>
-    public static List<KeyspaceDescriptor> Rewrite(MetaSnapshot snapshot, string region, string to, string? keyspace)
+    public static List<KeyspaceDescriptor> Rewrite(CatalogSnapshot snapshot, string region, string to, string? keyspace)
     {
         var rings = RegionRings.Of(snapshot);
         Check(snapshot, rings, region, to, keyspace);
@@ -124,7 +124,7 @@ internal sealed class PlannedFailover(
     }
 
     /// <summary>Ranges that survive a region can leave it although it is silent.</summary>
-    private static bool HasAllVotersIn(MetaSnapshot snapshot, string keyspace, string region) =>
+    private static bool HasAllVotersIn(CatalogSnapshot snapshot, string keyspace, string region) =>
         RegionRules
             .AllRules(SystemRegions.RegionsOf(snapshot, snapshot.FindKeyspace(keyspace)!)!)
             .Any(rule => rule.Home == region && rule.Survive == Survival.Node);
@@ -136,7 +136,7 @@ internal sealed class PlannedFailover(
             Readers = [.. rule.Readers.Where(reader => reader != to).Concat(oldHomeReads ? [rule.Home] : [])],
         };
 
-    private static void Check(MetaSnapshot snapshot, RegionRings rings, string region, string to, string? keyspace)
+    private static void Check(CatalogSnapshot snapshot, RegionRings rings, string region, string to, string? keyspace)
     {
         if (!snapshot.Regions.Contains(region, StringComparer.Ordinal))
             throw Failed(
@@ -163,7 +163,7 @@ internal sealed class PlannedFailover(
             throw Failed(ErrorCode.InvalidRequest, $"no key of keyspace '{keyspace}' is at home in region {region}");
     }
 
-    private static KeyspaceDescriptor Fit(MetaSnapshot snapshot, KeyspaceDescriptor keyspace)
+    private static KeyspaceDescriptor Fit(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace)
     {
         try
         {

@@ -15,7 +15,7 @@ namespace GrainDb.Grains.Transactions;
 /// Runs transactions that came whole. One that lies in one range is handed to its leader, which evaluates it against
 /// its newest state in one round; any other is coordinated here (<see cref="OneRequestTransaction"/>).
 /// </summary>
-internal sealed class OneRequestRuns(CoordinatorContext context, MetaCache meta, RangeCalls calls, TimeProvider time)
+internal sealed class OneRequestRuns(CoordinatorContext context, CatalogCache meta, RangeCalls calls, TimeProvider time)
 {
     private const string Late = "was not answered in time";
 

@@ -18,7 +18,7 @@ internal sealed record SearchReach(IReadOnlyList<KeyScope>? Scopes, bool IsOwner
     /// <param name="snapshot">This node's view.</param>
     /// <param name="transaction">The id in the request.</param>
     /// <param name="apiKeyId">The caller's API key. Null if it needs none, and so may use everything.</param>
-    public static SearchReach? Of(MetaSnapshot? snapshot, TransactionId transaction, string? apiKeyId)
+    public static SearchReach? Of(CatalogSnapshot? snapshot, TransactionId transaction, string? apiKeyId)
     {
         if (apiKeyId is null)
             return new(Scopes: null, IsOwner: true);

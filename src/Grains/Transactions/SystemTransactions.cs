@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Transactions;
 /// Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces
 /// too. Their ids are signed, because a client gets one with an unknown outcome, and asks for it.
 /// </summary>
-internal class SystemTransactions(CoordinatorContext context, MetaCache meta, RangeCalls calls, TimeProvider time)
+internal class SystemTransactions(CoordinatorContext context, CatalogCache meta, RangeCalls calls, TimeProvider time)
 {
     private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, meta, calls, time);
 

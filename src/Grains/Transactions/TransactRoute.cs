@@ -12,7 +12,7 @@ internal static class TransactRoute
     /// The one range that has everything of it; null where there is none, and where a snapshot is asked for that is not
     /// the present.
     /// </summary>
-    public static (KeyspaceMap Map, RangeDescriptor Range)? Find(MetaSnapshot snapshot, TransactRequest request)
+    public static (KeyspaceMap Map, RangeDescriptor Range)? Find(CatalogSnapshot snapshot, TransactRequest request)
     {
         if (!request.AsOf.IsZero)
             return null;

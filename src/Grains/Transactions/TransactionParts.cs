@@ -40,7 +40,7 @@ internal static class TransactionParts
             UnreachableRegionOf = provider.GetRequiredService<TransactionRegions>().UnreachableRegionOf,
             WithOrigin = provider.GetRequiredService<TransactionRegions>().WithOrigin,
             WithOwner = (id, owner) =>
-                provider.GetRequiredService<MetaCache>().Current is { } snapshot
+                provider.GetRequiredService<CatalogCache>().Current is { } snapshot
                     ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, node.Name, owner)
                     : id,
             AreClocksRemote = () => provider.GetRequiredService<LiveNodes>().HasRemoteNodes,

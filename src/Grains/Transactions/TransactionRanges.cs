@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Transactions;
 /// The ranges as this node reaches them: routes by its view of the catalog, and tries again as every request does
 /// (<see cref="RangeCalls"/>).
 /// </summary>
-internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence)
+internal sealed class TransactionRanges(CatalogCache meta, MetaRequests requests, RangeCalls calls, FailoverFence fence)
     : ITransactionRanges
 {
     public async ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(
@@ -149,7 +149,7 @@ internal sealed class TransactionRanges(MetaCache meta, MetaRequests requests, R
     }
 
     private ValueTask<T> RunAsync<T>(
-        Func<MetaSnapshot, RangeDescriptor?> route,
+        Func<CatalogSnapshot, RangeDescriptor?> route,
         Func<RangeDescriptor, ValueTask<T>> ask,
         bool isWrite,
         TimeSpan timeout,

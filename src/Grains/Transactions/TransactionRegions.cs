@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Transactions;
 /// In which regions transactions and their ranges are, and whether this node reaches them. A transaction's grain lives
 /// in the region that its id names.
 /// </summary>
-internal sealed class TransactionRegions(NodeOptions node, MetaCache meta, LiveNodes live, HealthMonitor health)
+internal sealed class TransactionRegions(NodeOptions node, CatalogCache meta, LiveNodes live, HealthMonitor health)
     : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Transaction);

@@ -21,7 +21,7 @@ namespace GrainDb.Grains.Transactions;
 /// <see cref="SearchReach"/>.
 /// </summary>
 internal sealed class TransactionSearch(
-    MetaCache meta,
+    CatalogCache meta,
     LiveNodes live,
     HealthMonitor health,
     CoordinatorRoutes coordinators,
@@ -342,7 +342,7 @@ internal sealed class TransactionSearch(
     /// The ranges that may have a part of a transaction. One that is being split off may be there before the answers
     /// are.
     /// </summary>
-    private static HashSet<RangeId> RangesOf(MetaSnapshot? snapshot, SearchReach reach) =>
+    private static HashSet<RangeId> RangesOf(CatalogSnapshot? snapshot, SearchReach reach) =>
         snapshot is null
             ? []
             :
@@ -357,7 +357,7 @@ internal sealed class TransactionSearch(
     /// A keyspace that is still being created has served nobody, and a closed one commits nothing any more. Neither
     /// gets a leader that could answer.
     /// </summary>
-    private static bool MayTakePart(MetaSnapshot snapshot, SearchReach reach, RangeDescriptor range) =>
+    private static bool MayTakePart(CatalogSnapshot snapshot, SearchReach reach, RangeDescriptor range) =>
         range.Keyspace != SystemKeyspaces.Meta
         && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong, MayBeLed: true } map
         && reach.Includes(map.Keyspace, range);

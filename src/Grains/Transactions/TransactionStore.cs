@@ -26,7 +26,7 @@ internal sealed class TransactionStore(
     CoordinatorRoutes routes,
     HealthMonitor health,
     DirectoryShares shares,
-    MetaCache meta,
+    CatalogCache meta,
     NodeOptions node,
     IGrainFactory grains,
     TimeProvider time

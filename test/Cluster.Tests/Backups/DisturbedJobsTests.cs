@@ -25,7 +25,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
 
     private GrainDbCluster Cluster => _nodes.Cluster;
 
-    private MetaSnapshot Meta => Cluster.Service<MetaCache>(0).Current!;
+    private CatalogSnapshot Meta => Cluster.Service<CatalogCache>(0).Current!;
 
     private RangeId Shop => Meta.FindActive("shop")!.Ranges[0].Id;
 

@@ -58,7 +58,7 @@ public sealed class WriteFenceTests : IAsyncLifetime
     [Fact]
     public async Task No_write_is_acknowledged_after_the_last_check()
     {
-        var (transactions, underWay) = (Cluster.Transactions(0), new WriteFence(Cluster.Service<MetaCache>(0)));
+        var (transactions, underWay) = (Cluster.Transactions(0), new WriteFence(Cluster.Service<CatalogCache>(0)));
 
         var error = await RestoreHeldAsync(
             view => view.IsFenced,
@@ -119,13 +119,13 @@ public sealed class WriteFenceTests : IAsyncLifetime
     /// Restores everything, and holds the first write of the catalog after a view while something else happens.
     /// </summary>
     /// <returns>The error of the job.</returns>
-    private async Task<string?> RestoreHeldAsync(Func<MetaSnapshot, bool> after, Func<Task> meanwhile)
+    private async Task<string?> RestoreHeldAsync(Func<CatalogSnapshot, bool> after, Func<Task> meanwhile)
     {
         var (came, goesOn) = (
             new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously),
             new TaskCompletionSource()
         );
-        var meta = Cluster.Service<MetaCache>(0);
+        var meta = Cluster.Service<CatalogCache>(0);
         GrainDbCluster.FilesOf(Cluster.Nodes[0]).Disturbance = (path, isSync) =>
         {
             if (

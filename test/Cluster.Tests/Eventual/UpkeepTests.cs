@@ -41,7 +41,7 @@ public sealed class UpkeepTests : IDisposable
 
         // As a version left it that knew nothing of such keyspaces.
         var meta = cluster.Service<MetaRequests>(1);
-        MetaSnapshot before;
+        CatalogSnapshot before;
         do before = await meta.RefreshAsync(CancellationToken);
         while (!await meta.TryChangeAsync(before, before.Catalog with { HadCache = false }, [], CancellationToken));
         await cluster.UntilAsync(async () => await FindCacheAsync(cluster) is not null);

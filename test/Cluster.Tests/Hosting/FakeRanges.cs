@@ -85,7 +85,7 @@ internal sealed class FakeRanges
         Nodes = new OrleansNodes(options, Live, Health, grains);
         var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
         var routes = Routes = new LeaderRoutes(local, host, Live, finder, ControlOptions.Default, grains, Time);
-        Cache = new MetaCache(storage, routes, Time);
+        Cache = new CatalogCache(storage, routes, Time);
         Elections = new Elections(Nodes, Cache, finder);
         Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
         Requests = new MetaRequests(Cache, Time);
@@ -130,7 +130,7 @@ internal sealed class FakeRanges
 
     public LiveNodes Live { get; }
 
-    public MetaCache Cache { get; }
+    public CatalogCache Cache { get; }
 
     public MetaRequests Requests { get; }
 

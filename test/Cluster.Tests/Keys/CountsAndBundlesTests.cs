@@ -217,7 +217,7 @@ public sealed class CountsAndBundlesTests
     private static int IndexOf(GrainDbCluster cluster, ClusterNode node) => cluster.Nodes.ToList().IndexOf(node);
 
     private static async Task<KeyspaceMap> MapAsync(GrainDbCluster cluster) =>
-        (await cluster.Service<MetaCache>(0).RefreshAsync(Token)).FindActive("bank")!;
+        (await cluster.Service<CatalogCache>(0).RefreshAsync(Token)).FindActive("bank")!;
 
     /// <summary>Adds a key to each range, counts, and deletes all.</summary>
     private static async Task AssertServesAsync(ClusterNode node, int keys)

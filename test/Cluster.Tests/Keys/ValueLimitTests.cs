@@ -27,7 +27,7 @@ public sealed class ValueLimitTests
         );
         await cluster.Keyspaces(0).CreateAsync(new KeyspaceDescriptor { Name = "wide" }, Token);
         await cluster.UntilAsync(() =>
-            Task.FromResult(cluster.Service<MetaCache>(0).Current?.FindActive(SystemKeyspaces.Shipments) is not null)
+            Task.FromResult(cluster.Service<CatalogCache>(0).Current?.FindActive(SystemKeyspaces.Shipments) is not null)
         );
         var large = new KeyWrite("k"u8.ToArray(), WriteKind.Put, new byte[2 << 20], "", default, null);
 

@@ -99,7 +99,7 @@ internal static class LeaseHttp
 
     public static async Task<ClusterNode> LeaderOfLeasesAsync(this GrainDbCluster cluster)
     {
-        var range = cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
+        var range = cluster.Service<CatalogCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
         var leader = -1;
         await cluster.UntilAsync(() =>
         {

@@ -385,7 +385,7 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
     [Fact]
     public async Task A_sweep_ends_although_an_eventual_keyspace_has_taken_the_name()
     {
-        var (meta, token) = (_cluster.Service<MetaCache>(0), TestContext.Current.CancellationToken);
+        var (meta, token) = (_cluster.Service<CatalogCache>(0), TestContext.Current.CancellationToken);
         await One.ExpectAsync(201, "PUT /v1/keyspaces/renamed", "{'family':'eventual'}");
 
         await meta.UpdateAsync(_ => SweepRow.AfterRestore("renamed", ["renamed"]), token);
@@ -410,7 +410,7 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
             );
         }
 
-        var range = _cluster.Service<MetaCache>(0).Current!.FindActive("swept")!.Ranges[0];
+        var range = _cluster.Service<CatalogCache>(0).Current!.FindActive("swept")!.Ranges[0];
         var sweep = new RangeSweep(range, _cluster.Service<ILeasedKeys>(0), blocked, TimeProvider.System);
 
         await Assert.ThrowsAsync<GrainDbException>(() => sweep.ContinueAsync(token));

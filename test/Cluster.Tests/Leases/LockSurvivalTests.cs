@@ -151,7 +151,7 @@ public sealed class LockSurvivalTests
         await node.ExpectAsync(404, "GET /v1/kv/default/k");
     }
 
-    private static MetaSnapshot ViewOf(GrainDbCluster cluster) => cluster.Service<MetaCache>(0).Current!;
+    private static CatalogSnapshot ViewOf(GrainDbCluster cluster) => cluster.Service<CatalogCache>(0).Current!;
 
     private static async Task<Taken> LockAsync(ClusterNode node, string keyspace, string key, string ttl)
     {

@@ -84,7 +84,8 @@ public sealed class LostLeaseTests
         var before = await PutAsync(cluster, kept, "west", "before");
         await cluster.UntilAsync(() =>
             Task.FromResult(
-                cluster.Service<MetaCache>(1).Current!.FindActive(SystemKeyspaces.Leases)?.Ranges[0].Readers is [_, ..]
+                cluster.Service<CatalogCache>(1).Current!.FindActive(SystemKeyspaces.Leases)?.Ranges[0].Readers
+                    is [_, ..]
             )
         );
         await ForcedFailoverTests.UntilReadersHaveAsync(cluster, us, before);
@@ -113,7 +114,7 @@ public sealed class LostLeaseTests
     {
         await using var cluster = await LeaseHttp.StartAsync(3);
         var digest = (await PutResultAsync(cluster, await GrantAsync(cluster), "default", "lock")).LeaseDigest;
-        var range = cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
+        var range = cluster.Service<CatalogCache>(0).Current!.FindActive(SystemKeyspaces.Leases)!.Ranges[0].Id;
         for (var node = 0; node < 3; node++)
         {
             var host = cluster.Service<ReplicaHost>(node);
@@ -134,7 +135,7 @@ public sealed class LostLeaseTests
         Assert.Null(
             (await keys.WriteAsync("default", missed, new(WriteLevel.Quorum, null), Hanging.Limit, Token)).Failure
         );
-        await cluster.UntilAsync(() => Task.FromResult(cluster.Service<MetaCache>(1).Current!.Moves.Count == 0));
+        await cluster.UntilAsync(() => Task.FromResult(cluster.Service<CatalogCache>(1).Current!.Moves.Count == 0));
         await cluster.KillAsync(cluster.Nodes[0]);
 
         await UntilSweptAsync(cluster, 1);
@@ -151,7 +152,7 @@ public sealed class LostLeaseTests
         await nodes.BackUpAsync(new BackupRequest("full"));
         await cluster.StopAsync(1);
         await cluster
-            .Service<MetaCache>(0)
+            .Service<CatalogCache>(0)
             .UpdateAsync(
                 now =>
                 {
@@ -160,7 +161,7 @@ public sealed class LostLeaseTests
                 },
                 Token
             );
-        await cluster.Service<MetaCache>(2).RefreshAsync(Token);
+        await cluster.Service<CatalogCache>(2).RefreshAsync(Token);
 
         await PutAsync(cluster, id, "default", "unnamed");
         var restore = await nodes.BeginAsync(new RestoreRequest("full", Keyspace: "default", As: "copy"));
@@ -205,5 +206,5 @@ public sealed class LostLeaseTests
     }
 
     private static Task UntilSweptAsync(GrainDbCluster cluster, int node) =>
-        cluster.UntilAsync(() => Task.FromResult(cluster.Service<MetaCache>(node).Current!.Sweeps.Count == 0));
+        cluster.UntilAsync(() => Task.FromResult(cluster.Service<CatalogCache>(node).Current!.Sweeps.Count == 0));
 }

@@ -96,26 +96,26 @@ public sealed class NodeFormatsTests
         Assert.Equal(("", "n2"), (row.Basis, Assert.Single(row.Lost!)));
     }
 
-    private static MetaSnapshot WithLost(params string[] lost) =>
-        MetaSnapshot.FromRows([
+    private static CatalogSnapshot WithLost(params string[] lost) =>
+        CatalogSnapshot.FromRows([
             .. RowsOf(Today, Earlier),
             Row(MetaRows.BalancerKey, MetaRows.Encode(new BalancerRow("planned", IsOff: false) { Lost = lost })),
         ]);
 
-    private static MetaSnapshot InUse(params string[] nodes) =>
-        MetaSnapshot.FromRows([
+    private static CatalogSnapshot InUse(params string[] nodes) =>
+        CatalogSnapshot.FromRows([
             Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, NextRangeId: 2, 1))),
             .. RowsOf(nodes)[1..],
         ]);
 
-    private static MetaSnapshot Using(int format, params string[] nodes) =>
-        MetaSnapshot.FromRows([
+    private static CatalogSnapshot Using(int format, params string[] nodes) =>
+        CatalogSnapshot.FromRows([
             Row(MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.Empty, NextRangeId: 2, 1))),
             Row(ClusterFormat.Key, MetaRows.Encode(new ClusterFormat(format))),
             .. RowsOf(nodes)[1..],
         ]);
 
-    private static MetaSnapshot View(params string[] nodes) => MetaSnapshot.FromRows(RowsOf(nodes));
+    private static CatalogSnapshot View(params string[] nodes) => CatalogSnapshot.FromRows(RowsOf(nodes));
 
     private static ScanItem[] RowsOf(params string[] nodes) =>
         [

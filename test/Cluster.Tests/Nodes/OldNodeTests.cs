@@ -26,7 +26,7 @@ public sealed class OldNodeTests
             buriesFast: true,
             (_, services) => services.AddSingleton<IIncomingGrainCallFilter>(answers)
         );
-        Assert.Equal(NodeRow.CurrentRecordFormat, cluster.Service<MetaCache>(0).Current!.UsedFormat);
+        Assert.Equal(NodeRow.CurrentRecordFormat, cluster.Service<CatalogCache>(0).Current!.UsedFormat);
 
         await cluster.StopAsync(Old);
         var name = answers.Node = cluster.Nodes[Old].Name;

@@ -271,7 +271,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
     private sealed class SpoiledTransactions(GrainDbCluster nodes, bool keepsRecords)
         : SystemTransactions(
             nodes.Service<CoordinatorContext>(0),
-            nodes.Service<MetaCache>(0),
+            nodes.Service<CatalogCache>(0),
             nodes.Service<RangeCalls>(0),
             TimeProvider.System
         )

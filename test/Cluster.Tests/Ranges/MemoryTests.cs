@@ -73,7 +73,7 @@ public sealed class MemoryTests
     }
 
     private static RangeDescriptor RangeOf(GrainDbCluster cluster, string keyspace) =>
-        cluster.Service<MetaCache>(0).Current!.FindKeyspace(keyspace)!.Ranges[0];
+        cluster.Service<CatalogCache>(0).Current!.FindKeyspace(keyspace)!.Ranges[0];
 
     private static void RunOutOfMemoryOnce(GrainDbCluster cluster, RangeId range)
     {

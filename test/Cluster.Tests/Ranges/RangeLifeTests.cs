@@ -64,7 +64,7 @@ public sealed class RangeLifeTests
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1], Impatient);
-        var ranges = cluster.Service<MetaCache>(0).Current!.FindKeyspace(SystemKeyspaces.Sagas)!.Ranges;
+        var ranges = cluster.Service<CatalogCache>(0).Current!.FindKeyspace(SystemKeyspaces.Sagas)!.Ranges;
         RangeLeader?[] Leaders() => [.. ranges.Select(range => cluster.Service<LocalRanges>(0).Find(range.Id))];
         RangeLeader?[] leaders = [];
         await cluster.UntilAsync(() => Task.FromResult(!(leaders = Leaders()).Contains(null)));

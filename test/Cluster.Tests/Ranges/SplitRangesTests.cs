@@ -188,7 +188,7 @@ public sealed class SplitRangesTests : IAsyncLifetime
     {
         var range = await WatchedRange.FindAsync(_cluster, "shop");
         using var held = await range.HoldLeaderAsync();
-        var (leader, cache) = (range.Order[0], _cluster.Service<MetaCache>(range.Order[0]));
+        var (leader, cache) = (range.Order[0], _cluster.Service<CatalogCache>(range.Order[0]));
         var meta = new WatchedRange(_cluster, SystemKeyspaces.Meta, cache.MetaRange);
         Task<RangeDescriptor> split;
 

@@ -119,7 +119,7 @@ public sealed class EventualRegionTests
             }
         );
         var (eu, us, ap) = (0, 3, 6);
-        var meta = cluster.Nodes[eu].Services.GetRequiredService<MetaCache>();
+        var meta = cluster.Nodes[eu].Services.GetRequiredService<CatalogCache>();
         await SendAsync(
             cluster.Nodes[eu],
             HttpMethod.Put,

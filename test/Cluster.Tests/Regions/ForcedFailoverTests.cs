@@ -261,7 +261,8 @@ public sealed class ForcedFailoverTests
         return cluster;
     }
 
-    internal static MetaSnapshot ViewOf(ClusterNode node) => node.Services.GetRequiredService<MetaCache>().Current!;
+    internal static CatalogSnapshot ViewOf(ClusterNode node) =>
+        node.Services.GetRequiredService<CatalogCache>().Current!;
 
     internal static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node, string keyspace) =>
         ViewOf(node).FindKeyspace(keyspace)!.Ranges;
@@ -383,7 +384,7 @@ public sealed class ForcedFailoverTests
     internal static async Task<JsonElement> PreviewAsync(GrainDbCluster cluster, ClusterNode us)
     {
         await cluster.UntilAsync(() =>
-            us.Services.GetRequiredService<MetaCache>().TryRefreshAsync(Hanging.Limit, Token)
+            us.Services.GetRequiredService<CatalogCache>().TryRefreshAsync(Hanging.Limit, Token)
         );
         return await JsonAsync(us, HttpMethod.Post, Failover, """{"mode":"forced","to":"us"}""");
     }

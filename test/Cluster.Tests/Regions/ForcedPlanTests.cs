@@ -74,8 +74,8 @@ public sealed class ForcedPlanTests
         ]);
     }
 
-    private MetaSnapshot View =>
-        MetaSnapshot.FromRows(
+    private CatalogSnapshot View =>
+        CatalogSnapshot.FromRows(
             _rows.Select(row => new ScanItem(
                 MetaRows.Bytes(row.Key),
                 new Timestamp(1),

@@ -200,7 +200,7 @@ public sealed class KeptCopiesTests : IAsyncDisposable
     {
         await _cluster.UntilAsync(() =>
             Eu
-                .Services.GetRequiredService<MetaCache>()
+                .Services.GetRequiredService<CatalogCache>()
                 .TryRefreshAsync(Hanging.Limit, TestContext.Current.CancellationToken)
         );
         await JsonAsync(

@@ -46,7 +46,7 @@ public sealed class LateCatalogTests
                 Token
             );
         Assert.Equal(HttpStatusCode.Created, created.StatusCode);
-        Assert.Null(cluster.Service<MetaCache>(1).Current!.FindActive("carts"));
+        Assert.Null(cluster.Service<CatalogCache>(1).Current!.FindActive("carts"));
         var client = new EventualClient(cluster, "carts") { Timeout = Hanging.Limit };
 
         var (writingInUs, writing, reading) = (

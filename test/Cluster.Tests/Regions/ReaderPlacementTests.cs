@@ -175,7 +175,7 @@ public sealed class ReaderPlacementTests
                 .SelectMany(region => region.Readers);
     }
 
-    private static string Step(MetaSnapshot snapshot, string conditions)
+    private static string Step(CatalogSnapshot snapshot, string conditions)
     {
         bool Is(string node, string condition) => Names(conditions).Contains($"{node}:{condition}");
         ReaderState StateOf(string node) =>
@@ -196,7 +196,7 @@ public sealed class ReaderPlacementTests
         );
     }
 
-    private static MetaSnapshot Catalog(string home, string regions, string readers, string conditions = "")
+    private static CatalogSnapshot Catalog(string home, string regions, string readers, string conditions = "")
     {
         bool Is(string node, string condition) => Names(conditions).Contains($"{node}:{condition}");
         var keyspace = new KeyspaceDescriptor
@@ -249,7 +249,7 @@ public sealed class ReaderPlacementTests
                 )
             ),
         ];
-        return MetaSnapshot.FromRows(
+        return CatalogSnapshot.FromRows(
             rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
         );
     }

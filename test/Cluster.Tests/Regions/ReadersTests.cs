@@ -152,7 +152,7 @@ public sealed class ReadersTests
         );
 
     private static IReadOnlyList<RangeDescriptor> RangesOf(ClusterNode node) =>
-        node.Services.GetRequiredService<MetaCache>().Current?.FindKeyspace("shop")?.Ranges ?? [];
+        node.Services.GetRequiredService<CatalogCache>().Current?.FindKeyspace("shop")?.Ranges ?? [];
 
     private static bool Holds(ClusterNode node, RangeDescriptor range) =>
         node.Services.GetRequiredService<NodeStorage>().FindReplica(range.Id) is not null;

@@ -50,8 +50,8 @@ internal sealed class RegionCatalog
         );
     }
 
-    public MetaSnapshot Snapshot =>
-        MetaSnapshot.FromRows(
+    public CatalogSnapshot Snapshot =>
+        CatalogSnapshot.FromRows(
             _rows
                 .OrderBy(row => row.Key, StringComparer.Ordinal)
                 .Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Value))

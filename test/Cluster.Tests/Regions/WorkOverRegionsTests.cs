@@ -135,7 +135,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         var started = Timestamp.FromTime(DateTimeOffset.UtcNow.AddSeconds(1));
         await _cluster.UntilAsync(() =>
             Task.FromResult(
-                _cluster.Service<MetaCache>(0).Current is { } view
+                _cluster.Service<CatalogCache>(0).Current is { } view
                     && SystemKeyspaces
                         .OfRegion("us")
                         .All(keyspace =>
@@ -265,7 +265,11 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
         ).Version;
         await _cluster.UntilAsync(() =>
             Task.FromResult(
-                _cluster.Service<MetaCache>(1).Current!.FindActive(SystemKeyspaces.Sagas)!.Find(key).ReaderOn(Us.Name)
+                _cluster
+                    .Service<CatalogCache>(1)
+                    .Current!.FindActive(SystemKeyspaces.Sagas)!
+                    .Find(key)
+                    .ReaderOn(Us.Name)
                     is { } reader
                     && _cluster.Service<ReplicaHost>(1).Hints.Find(reader.Id)?.Closed >= version
             )
@@ -288,7 +292,7 @@ public sealed class WorkOverRegionsTests : IAsyncLifetime
             StringComparison.Ordinal
         );
 
-        var map = _cluster.Service<MetaCache>(0).Current!.FindActive(SystemKeyspaces.Default)!;
+        var map = _cluster.Service<CatalogCache>(0).Current!.FindActive(SystemKeyspaces.Default)!;
         var undecided = default(JsonElement);
         await _cluster.UntilAsync(async () =>
             (

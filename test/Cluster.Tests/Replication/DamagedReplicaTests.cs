@@ -201,7 +201,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         );
 
         // What the rows say is what the logs say, and each node remembers where the catalog is now.
-        MetaSnapshot rows = null!;
+        CatalogSnapshot rows = null!;
         await _cluster.UntilAsync(async () => await LookAsync(2) is { } meta && (rows = meta) is not null);
         await range.UntilWholeAsync();
         Assert.Equal(
@@ -222,11 +222,11 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
     }
 
     /// <summary>A new view of the catalog; null while nobody leads it.</summary>
-    private async Task<MetaSnapshot?> LookAsync(int node)
+    private async Task<CatalogSnapshot?> LookAsync(int node)
     {
         try
         {
-            return await _cluster.Service<MetaCache>(node).RefreshAsync(TestContext.Current.CancellationToken);
+            return await _cluster.Service<CatalogCache>(node).RefreshAsync(TestContext.Current.CancellationToken);
         }
         catch (GrainDbException)
         {

@@ -91,7 +91,7 @@ public sealed class SilentLeaderTests : IAsyncDisposable
     {
         await _nodes.StartAsync(nodes: 4);
         await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
-        var range = new WatchedRange(Cluster, "", Cluster.Service<MetaCache>(0).MetaRange);
+        var range = new WatchedRange(Cluster, "", Cluster.Service<CatalogCache>(0).MetaRange);
         var (leader, follower, outsider) = (
             range.Order[0],
             range.Order[1],

@@ -70,7 +70,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         await Cluster.Service<KeyspaceReplicas>(1).RetireAsync(view, map, Token);
         var deleting = Cluster.Keyspaces(0).DeleteAsync("going", Token);
         await Cluster.UntilAsync(() =>
-            Task.FromResult(Cluster.Service<MetaCache>(0).Current!.FindKeyspace("going")!.IsGoing)
+            Task.FromResult(Cluster.Service<CatalogCache>(0).Current!.FindKeyspace("going")!.IsGoing)
         );
 
         await Cluster.UntilAsync(async () =>

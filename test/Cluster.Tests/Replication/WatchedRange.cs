@@ -41,7 +41,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     /// <summary>The only range of a keyspace that is there.</summary>
     public static async Task<WatchedRange> FindAsync(GrainDbCluster cluster, string keyspace)
     {
-        MetaSnapshot snapshot = null!;
+        CatalogSnapshot snapshot = null!;
         await cluster.UntilAsync(async () => await LookAsync(cluster) is { } found && (snapshot = found) is not null);
         var range = new WatchedRange(cluster, keyspace, snapshot.FindKeyspace(keyspace)!.Ranges.Single());
         await range.UntilWrittenAsync(range.Order[0], "first", "value");
@@ -50,11 +50,11 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     }
 
     /// <summary>A new view of the catalog; null while it changes its leader, as it may just after a start.</summary>
-    private static async Task<MetaSnapshot?> LookAsync(GrainDbCluster cluster)
+    private static async Task<CatalogSnapshot?> LookAsync(GrainDbCluster cluster)
     {
         try
         {
-            return await cluster.Service<MetaCache>(0).RefreshAsync(TestContext.Current.CancellationToken);
+            return await cluster.Service<CatalogCache>(0).RefreshAsync(TestContext.Current.CancellationToken);
         }
         catch (GrainDbException)
         {

@@ -139,7 +139,7 @@ public sealed class CopyRoomTests : IDisposable
         var range = RangesOf(eu, "bank")[1];
         MakeTight(cluster, 1);
         await cluster.CutRegionAsync("us");
-        await cluster.UntilAsync(() => cluster.Service<MetaCache>(0).TryRefreshAsync(Hanging.Limit, Token));
+        await cluster.UntilAsync(() => cluster.Service<CatalogCache>(0).TryRefreshAsync(Hanging.Limit, Token));
         var upper = await SplitAsync(cluster, range.Id, "n1");
 
         await cluster.HealAsync();

@@ -39,7 +39,7 @@ public sealed class DrainedRunsTests
                 Token
             );
         var first = await PutAllAsync(0);
-        var ranges = (await cluster.Service<MetaCache>(0).RefreshAsync(Token)).FindActive(Keyspace)!.Ranges;
+        var ranges = (await cluster.Service<CatalogCache>(0).RefreshAsync(Token)).FindActive(Keyspace)!.Ranges;
         var name = ranges[0].Nodes.First();
         var drained = cluster.Service<NodeStorage>(cluster.Nodes.ToList().FindIndex(node => node.Name == name));
         var replicas = ranges

@@ -55,8 +55,8 @@ public sealed class LargeOperationsTests
         ]);
     }
 
-    private MetaSnapshot Snapshot =>
-        MetaSnapshot.FromRows(
+    private CatalogSnapshot Snapshot =>
+        CatalogSnapshot.FromRows(
             _rows.Select(row => new ScanItem(
                 MetaRows.Bytes(row.Key),
                 new Timestamp(1),

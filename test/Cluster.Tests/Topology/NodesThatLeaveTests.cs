@@ -16,8 +16,8 @@ public sealed class NodesThatLeaveTests
         DateTimeOffset.UnixEpoch
     );
 
-    private static MetaSnapshot Cluster(NodeState state, bool isLeaving) =>
-        MetaSnapshot.FromRows(
+    private static CatalogSnapshot Cluster(NodeState state, bool isLeaving) =>
+        CatalogSnapshot.FromRows(
             new (string Key, byte[] Row)[]
             {
                 (MetaRows.CatalogKey, MetaRows.Encode(new CatalogRow(Guid.NewGuid(), 1, 1))),

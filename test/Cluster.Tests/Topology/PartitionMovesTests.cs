@@ -57,7 +57,7 @@ public sealed class PartitionMovesTests
                     )
                 ),
         ];
-        var snapshot = MetaSnapshot.FromRows(
+        var snapshot = CatalogSnapshot.FromRows(
             rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
         );
         var reports = complete.ToDictionary(

@@ -10,7 +10,7 @@ namespace GrainDb.Cluster.Tests.Topology;
 
 public sealed class PlacementPlannerTests
 {
-    private static MetaSnapshot Cluster(int nodes, int ranges, int replicas, bool isDefault = false)
+    private static CatalogSnapshot Cluster(int nodes, int ranges, int replicas, bool isDefault = false)
     {
         var keyspace = new KeyspaceDescriptor
         {
@@ -61,12 +61,12 @@ public sealed class PlacementPlannerTests
                     )
                 )
         );
-        return MetaSnapshot.FromRows(
+        return CatalogSnapshot.FromRows(
             rows.Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Row))
         );
     }
 
-    private static PlacementPlan Plan(MetaSnapshot snapshot, IReadOnlyList<NodeRow> nodes, bool spreads = true) =>
+    private static PlacementPlan Plan(CatalogSnapshot snapshot, IReadOnlyList<NodeRow> nodes, bool spreads = true) =>
         PlacementPlanner.Plan(snapshot, nodes, spreads, _ => default);
 
     [Theory]

@@ -138,7 +138,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
             .TransactAsync(request, GrainDbCluster.Timeout, CancellationToken.None);
 
         Assert.Null(result.Failure);
-        var snapshot = _cluster.Service<Grains.Meta.MetaCache>(0).Current!;
+        var snapshot = _cluster.Service<Grains.Meta.CatalogCache>(0).Current!;
         var names = snapshot.Nodes.Select(node => node.Name);
         Assert.True(
             TransactionOwner.IsSigned(

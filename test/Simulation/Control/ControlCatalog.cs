@@ -16,7 +16,7 @@ internal sealed class ControlCatalog(ControlCluster cluster, ControlNode node) :
 
     private long _confirmedAt;
 
-    public MetaSnapshot? Current { get; private set; }
+    public CatalogSnapshot? Current { get; private set; }
 
     public TimeSpan Age => Current is null ? TimeSpan.MaxValue : node.Time.GetElapsedTime(_confirmedAt);
 
@@ -28,7 +28,7 @@ internal sealed class ControlCatalog(ControlCluster cluster, ControlNode node) :
 
     public RangeDescriptor? Find(RangeId range) => range == RangeId.Meta ? Range : Current?.FindRange(range);
 
-    public async Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken)
+    public async Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken)
     {
         var began = node.Time.GetTimestamp();
         var row = await ReadAsync(leader =>
@@ -59,7 +59,7 @@ internal sealed class ControlCatalog(ControlCluster cluster, ControlNode node) :
     }
 
     public async Task<MetaChangeResult> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,

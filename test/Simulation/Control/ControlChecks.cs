@@ -16,23 +16,23 @@ namespace GrainDb.Simulation.Control;
 /// </summary>
 internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
 {
-    private readonly Dictionary<Timestamp, MetaSnapshot> _views = [];
+    private readonly Dictionary<Timestamp, CatalogSnapshot> _views = [];
     private readonly Dictionary<RangeId, string> _uses = [];
     private readonly Dictionary<RangeId, (Lsn Applied, RangeConfiguration Voters)> _committed = [];
     private readonly HashSet<(RangeId, Epoch)> _epochs = [];
 
     /// <summary>The newest catalog that any node has read.</summary>
-    public MetaSnapshot Newest { get; private set; } = null!;
+    public CatalogSnapshot Newest { get; private set; } = null!;
 
     /// <summary>The keys that nodes have listed as lost.</summary>
     public HashSet<string> Listed { get; } = [];
 
     /// <summary>All nodes share the view of one version, which saves time.</summary>
-    public MetaSnapshot Parse(Timestamp version, IEnumerable<ScanItem> rows)
+    public CatalogSnapshot Parse(Timestamp version, IEnumerable<ScanItem> rows)
     {
         if (_views.TryGetValue(version, out var view))
             return view;
-        view = _views[version] = MetaSnapshot.FromRows(rows);
+        view = _views[version] = CatalogSnapshot.FromRows(rows);
         Newest = Newest?.Version > version ? Newest : view;
         foreach (
             var name in view

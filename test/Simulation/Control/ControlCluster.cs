@@ -64,7 +64,7 @@ internal sealed class ControlCluster
     /// <summary>Gets the node that has written.</summary>
     public Action<string>? AfterCatalogWrite { get; set; }
 
-    public MetaSnapshot Catalog => Checks.Newest;
+    public CatalogSnapshot Catalog => Checks.Newest;
 
     public bool HasFailed => World.Failures.Count > 0;
 
@@ -184,7 +184,7 @@ internal sealed class ControlCluster
         Expect(isDone, $"{what} does not succeed");
     }
 
-    public void Change(Func<MetaSnapshot, IEnumerable<MetaChange>> decide) =>
+    public void Change(Func<CatalogSnapshot, IEnumerable<MetaChange>> decide) =>
         Insist("a change of the catalog", node => node.Catalog.UpdateAsync(decide, CancellationToken.None));
 
     public void Create(KeyspaceDescriptor keyspace)

@@ -59,12 +59,12 @@ internal sealed class ControlRequests(ControlNode node) : IRangeCloser
         }
     }
 
-    private static RangeDescriptor? RangeOf(MetaSnapshot view, string keyspace, byte[] key) =>
+    private static RangeDescriptor? RangeOf(CatalogSnapshot view, string keyspace, byte[] key) =>
         view.FindActive(keyspace)?.Ranges.First(range => range.Contains(key));
 
     /// <summary>These requests may all be repeated, also after an unknown outcome.</summary>
     private async Task<T> RunAsync<T>(
-        Func<MetaSnapshot, RangeDescriptor?> find,
+        Func<CatalogSnapshot, RangeDescriptor?> find,
         Func<RangeLeader, RangeDescriptor, ValueTask<T>> ask,
         TimeSpan timeout
     )

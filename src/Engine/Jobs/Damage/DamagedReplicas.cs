@@ -32,14 +32,14 @@ internal sealed class DamagedReplicas(
     public TimeSpan Interval => TimeSpan.FromMilliseconds(500);
 
     /// <summary>The succession of a source or successor, if that may still wait for its first voter.</summary>
-    public static SuccessionRow? FindUnfilled(MetaSnapshot snapshot, RangeId range) =>
+    public static SuccessionRow? FindUnfilled(CatalogSnapshot snapshot, RangeId range) =>
         snapshot.Successions.FirstOrDefault(row =>
             (row.Holder == range || row.Successor == range)
             && !row.IsEmpty
             && snapshot.FindRange(row.Successor)?.On(row.Source.Node)?.Id == row.First
         );
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         var damaged = host
             .OpenRanges.Select(range => host.FindOpen(range)?.Replica)

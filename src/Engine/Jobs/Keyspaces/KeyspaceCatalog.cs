@@ -217,7 +217,11 @@ internal sealed class KeyspaceCatalog(
     /// <summary>
     /// New regions begin an operation. Leaders and the balancer derive its splits and moves from the keyspace's row.
     /// </summary>
-    private IEnumerable<MetaChange> RowsOfUpdate(MetaSnapshot snapshot, KeyspaceDescriptor changed, KeyspacePatch patch)
+    private IEnumerable<MetaChange> RowsOfUpdate(
+        CatalogSnapshot snapshot,
+        KeyspaceDescriptor changed,
+        KeyspacePatch patch
+    )
     {
         var row = MetaChange.Put(changed, KeyspaceState.Active);
         if (patch.Regions is null)
@@ -306,7 +310,7 @@ internal sealed class KeyspaceCatalog(
     }
 
     private async Task<GrainDbException> BeingDeletedAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceMap going,
         CancellationToken cancellationToken
     )
@@ -322,7 +326,11 @@ internal sealed class KeyspaceCatalog(
     }
 
     /// <summary>Whether a restore has the name, and the caller is not this restore.</summary>
-    private static bool IsReservedForRestore(MetaSnapshot snapshot, KeyspaceMap? existing, KeyspaceDescriptor wanted) =>
+    private static bool IsReservedForRestore(
+        CatalogSnapshot snapshot,
+        KeyspaceMap? existing,
+        KeyspaceDescriptor wanted
+    ) =>
         existing is null
             ? wanted.RestoredTo.IsZero && snapshot.IsBeingRestored(wanted.Name)
             : existing
@@ -355,7 +363,7 @@ internal sealed class KeyspaceCatalog(
     ) => idempotency is null ? null : await meta.FindRepeatedAsync(idempotency, cancellationToken);
 
     private async Task<MetaChangeResult> TryBeginAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         byte[][] starts,
         IdempotencyStamp? idempotency,
@@ -392,7 +400,7 @@ internal sealed class KeyspaceCatalog(
 
     /// <summary>The replication factor of a new keyspace.</summary>
     /// <exception cref="GrainDbException">Its regions cannot hold it.</exception>
-    private static int FactorIn(MetaSnapshot snapshot, KeyspaceDescriptor keyspace, string region)
+    private static int FactorIn(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace, string region)
     {
         if (keyspace.Regions is { } regions)
         {
@@ -415,7 +423,7 @@ internal sealed class KeyspaceCatalog(
     }
 
     private GrainDbException TooFewUp(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         RangeDescriptor range,
         IReadOnlySet<string> down
@@ -436,7 +444,7 @@ internal sealed class KeyspaceCatalog(
         );
     }
 
-    private static KeyspaceMap Existing(MetaSnapshot snapshot, string name)
+    private static KeyspaceMap Existing(CatalogSnapshot snapshot, string name)
     {
         var map = snapshot.FindKeyspace(name) ?? throw NotThere(name);
         return map.Keyspace.IsSystem

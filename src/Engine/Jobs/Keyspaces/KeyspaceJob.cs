@@ -51,7 +51,7 @@ internal sealed partial class KeyspaceJob(
 
     /// <summary>The rows of a keyspace that is being created.</summary>
     public static (CatalogRow Catalog, IEnumerable<MetaChange> Rows) RowsOfNew(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceDescriptor keyspace,
         RangeDescriptor[] ranges
     )
@@ -63,10 +63,10 @@ internal sealed partial class KeyspaceJob(
     }
 
     /// <summary>Not another one of the same name that was created since. A forced failover leaves it there.</summary>
-    public static bool IsThere(MetaSnapshot snapshot, KeyspaceMap map) =>
+    public static bool IsThere(CatalogSnapshot snapshot, KeyspaceMap map) =>
         snapshot.FindKeyspace(map.Keyspace.Name)?.Keyspace.CreatedAt == map.Keyspace.CreatedAt;
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot) =>
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot) =>
         snapshot
             .KeyspaceRows.Where(row => IsUnfinished(row.State))
             .Select(row => row.Keyspace.Name)
@@ -78,7 +78,7 @@ internal sealed partial class KeyspaceJob(
 
     /// <summary>Takes the next step of an unfinished keyspace. The request that began it does that too.</summary>
     /// <returns>Whether this call has shown the keyspace, or removed its last row.</returns>
-    public async Task<bool> AdvanceAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
+    public async Task<bool> AdvanceAsync(CatalogSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
         switch (map.State)
         {
@@ -144,7 +144,7 @@ internal sealed partial class KeyspaceJob(
     /// </summary>
     /// <returns>Whether it was tried: look again.</returns>
     private async Task<bool> TryPlaceAgainAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         KeyspaceMap map,
         CancellationToken cancellationToken
     )

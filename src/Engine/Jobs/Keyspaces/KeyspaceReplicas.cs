@@ -26,7 +26,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
     /// The members that are down. This node's view of the membership may be a moment old, so none is taken for down
     /// without another look.
     /// </summary>
-    public async Task<IReadOnlySet<string>> FindDownAsync(MetaSnapshot snapshot, CancellationToken cancellationToken)
+    public async Task<IReadOnlySet<string>> FindDownAsync(CatalogSnapshot snapshot, CancellationToken cancellationToken)
     {
         HashSet<string> Down() => [.. snapshot.Members.Select(member => member.Name).Where(name => !nodes.IsUp(name))];
         if (Down().Count > 0)
@@ -39,7 +39,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
     /// serve. A call that is given up may still arrive: then the replica is there after all, as empty as all others
     /// were, or the node refuses it because another one took its place.
     /// </summary>
-    public async Task MakeAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
+    public async Task MakeAsync(CatalogSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
         ConflictPolicy? policy = map.Keyspace.Family == KeyspaceFamily.Eventual ? map.Keyspace.Conflict : null;
         var planned = map
@@ -84,7 +84,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
 
     /// <returns>Why they are not there; null when they are.</returns>
     private async Task<string?> MakeAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         string name,
         PlannedReplica[] replicas,
         Timestamp createdAt,
@@ -117,7 +117,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
     /// silent one may lead on, so it is waited for, unless the others can deny it every majority. One that answers is
     /// never left out: its failure ends this attempt.
     /// </summary>
-    public async Task RetireAsync(MetaSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
+    public async Task RetireAsync(CatalogSnapshot snapshot, KeyspaceMap map, CancellationToken cancellationToken)
     {
         var ranges = ByNode(snapshot, map);
         var calls = ranges
@@ -138,7 +138,7 @@ internal sealed class KeyspaceReplicas(INodes nodes, TimeProvider time)
                 .WaitAsync(cancellationToken);
     }
 
-    private static ILookup<string, RangeId> ByNode(MetaSnapshot snapshot, KeyspaceMap map) =>
+    private static ILookup<string, RangeId> ByNode(CatalogSnapshot snapshot, KeyspaceMap map) =>
         map
             .Ranges.SelectMany(
                 range =>

@@ -42,7 +42,7 @@ internal sealed class Balancer(
     private long _nextRange;
     private long _nextRangeSince;
     private long _lastWoken;
-    private MetaSnapshot? _counted;
+    private CatalogSnapshot? _counted;
     private bool _hasWrongNumber;
     private string? _told;
 
@@ -50,7 +50,7 @@ internal sealed class Balancer(
 
     public TimeSpan Interval => TimeSpan.FromMilliseconds(500);
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         if (snapshot.Catalog.IsFresh)
             yield break;
@@ -82,11 +82,11 @@ internal sealed class Balancer(
         new(subject, run, why => BalancerLog.RoundFailed(logger, why));
 
     /// <summary>The row may be newer than what <see cref="NodeHealth"/> has heard of it.</summary>
-    private bool IsLost(MetaSnapshot snapshot, string node) =>
+    private bool IsLost(CatalogSnapshot snapshot, string node) =>
         snapshot.Lost.Contains(node) ? !nodes.IsUp(node) : nodes.Health[node].Liveness == Liveness.Lost;
 
     /// <summary>Without a reason, only the parts of split ranges are placed.</summary>
-    private bool IsPlanDue(MetaSnapshot snapshot, out OperationKind? reason)
+    private bool IsPlanDue(CatalogSnapshot snapshot, out OperationKind? reason)
     {
         lock (_gate)
             return (reason = FindReason(snapshot)) is not null || AreSplitsDue(snapshot);
@@ -121,7 +121,7 @@ internal sealed class Balancer(
     }
 
     /// <summary>Why ranges should be placed anew now; null when they should not.</summary>
-    private OperationKind? FindReason(MetaSnapshot snapshot)
+    private OperationKind? FindReason(CatalogSnapshot snapshot)
     {
         var basis = PlacementPlanner.BasisOf(snapshot.Nodes, snapshot.Lost);
         if (basis != _basis)
@@ -144,7 +144,7 @@ internal sealed class Balancer(
     /// until the splits pause, because a range that moves cannot be split; until no operation runs, which it would
     /// cancel; and until all nodes are up.
     /// </summary>
-    private bool AreSplitsDue(MetaSnapshot snapshot)
+    private bool AreSplitsDue(CatalogSnapshot snapshot)
     {
         if (
             snapshot.Balancer is not { IsOff: false, IsPartial: false, SplitKeyspaces: [_, ..] }
@@ -160,7 +160,7 @@ internal sealed class Balancer(
             && snapshot.Members.All(member => snapshot.Lost.Contains(member.Name) || nodes.IsUp(member.Name));
     }
 
-    private void TellWhoKeepsFewReplicas(MetaSnapshot snapshot)
+    private void TellWhoKeepsFewReplicas(CatalogSnapshot snapshot)
     {
         if (
             string.Join(", ", PlacementPlanner.FindFewReplicas(snapshot)) is not { Length: > 0 } names
@@ -171,13 +171,13 @@ internal sealed class Balancer(
         BalancerLog.FewReplicas(logger, names);
     }
 
-    private static IEnumerable<OperationRow> FindDone(MetaSnapshot snapshot) =>
+    private static IEnumerable<OperationRow> FindDone(CatalogSnapshot snapshot) =>
         snapshot.Operations.Where(operation =>
             operation.State == OperationState.Running && OperationRows.IsDone(snapshot, operation)
         );
 
     /// <summary>They go one round after their operation, which ends with the sums of its moves.</summary>
-    private static IEnumerable<RangeId> FindFinishedMoves(MetaSnapshot snapshot) =>
+    private static IEnumerable<RangeId> FindFinishedMoves(CatalogSnapshot snapshot) =>
         snapshot
             .Moves.Where(move =>
                 move is { IsReached: true, Leaving: null or [] } && !OperationRows.IsShown(snapshot, move)
@@ -186,7 +186,7 @@ internal sealed class Balancer(
             .Concat(snapshot.DeletedMoves)
             .Take(MaxDeleted);
 
-    private async Task EndAsync(MetaSnapshot snapshot, CancellationToken stopping)
+    private async Task EndAsync(CatalogSnapshot snapshot, CancellationToken stopping)
     {
         var done = FindDone(snapshot).ToList();
         List<MetaChange> changes =
@@ -208,7 +208,7 @@ internal sealed class Balancer(
     /// A live node says itself whether it has nothing left. One that is lost is removed as soon as no range counts on
     /// it.
     /// </summary>
-    private static IEnumerable<MetaChange> RemoveEmptyNodes(MetaSnapshot snapshot) =>
+    private static IEnumerable<MetaChange> RemoveEmptyNodes(CatalogSnapshot snapshot) =>
         snapshot
             .Nodes.Where(row =>
                 row is { IsLeaving: true, State: NodeState.Draining }
@@ -221,7 +221,7 @@ internal sealed class Balancer(
     /// Only a leader moves or splits a strong range, and deletes what it left; an idle range has none. Goes round, so
     /// that ranges that cannot be led do not keep the others waiting.
     /// </summary>
-    private List<long> FindIdle(MetaSnapshot snapshot) =>
+    private List<long> FindIdle(CatalogSnapshot snapshot) =>
         [
             .. snapshot
                 .Moves.Where(move =>

@@ -31,7 +31,7 @@ internal sealed class PartitionMoves(
     /// </summary>
     private const int MaxAtOnce = 8;
 
-    public static bool IsDue(MetaSnapshot snapshot) => FindMoving(snapshot).Count > 0;
+    public static bool IsDue(CatalogSnapshot snapshot) => FindMoving(snapshot).Count > 0;
 
     /// <summary>Does the next step of every partition that can take one.</summary>
     public async Task GoOnAsync(CancellationToken cancellationToken)
@@ -66,7 +66,7 @@ internal sealed class PartitionMoves(
     /// <param name="isLive">Whether a node is up.</param>
     /// <param name="newId">Draws the id of a replica.</param>
     public static IEnumerable<MetaChange> Next(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         IReadOnlyDictionary<Guid, ReplicaReport> reports,
         Func<string, bool> isLive,
         Func<Guid> newId
@@ -191,7 +191,7 @@ internal sealed class PartitionMoves(
 
     /// <summary>Reserves room for the moves that would begin.</summary>
     /// <returns>The first node that has none, or does not answer; null if there is no such node.</returns>
-    private async Task<string?> FindFullAsync(MetaSnapshot snapshot, List<MetaChange> changes)
+    private async Task<string?> FindFullAsync(CatalogSnapshot snapshot, List<MetaChange> changes)
     {
         var beginning = changes
             .Where(change => change.Key.StartsWith(MetaRows.MovePrefix, StringComparison.Ordinal))
@@ -217,7 +217,7 @@ internal sealed class PartitionMoves(
         return null;
     }
 
-    private static List<(MoveRow Move, RangeDescriptor Range)> FindMoving(MetaSnapshot snapshot) =>
+    private static List<(MoveRow Move, RangeDescriptor Range)> FindMoving(CatalogSnapshot snapshot) =>
         [
             .. snapshot
                 .Moves.Select(move => (Move: move, Range: snapshot.FindRange(move.Range)!))

@@ -55,7 +55,7 @@ internal sealed class ReaderChanges(
     public void Dispose() => _writing.Dispose();
 
     /// <returns>Null if nothing should change now. A change of the voters and a split go first.</returns>
-    private ReaderStep? Plan(MetaSnapshot snapshot, RangeLeader leader)
+    private ReaderStep? Plan(CatalogSnapshot snapshot, RangeLeader leader)
     {
         if (
             leader.Range == RangeId.Meta
@@ -97,7 +97,7 @@ internal sealed class ReaderChanges(
     }
 
     /// <summary>A node that fails must not keep the other regions from getting their readers.</summary>
-    private async Task<ReplicaDescriptor?> TryCreateAsync(RangeLeader leader, MetaSnapshot snapshot, string name)
+    private async Task<ReplicaDescriptor?> TryCreateAsync(RangeLeader leader, CatalogSnapshot snapshot, string name)
     {
         var range = snapshot.FindRange(leader.Range)!;
         var isSplitOff = (range.EarlierCopies ?? []).Any(copy =>
@@ -142,7 +142,7 @@ internal sealed class ReaderChanges(
     }
 
     /// <summary>Plans again, because the rule or the row may have changed while the replicas were created.</summary>
-    private IEnumerable<MetaChange> RowsOf(MetaSnapshot snapshot, Change change)
+    private IEnumerable<MetaChange> RowsOf(CatalogSnapshot snapshot, Change change)
     {
         if (Plan(snapshot, change.Leader) is not { } step)
             return [];

@@ -14,9 +14,9 @@ namespace GrainDb.Engine.Jobs.Moves;
 internal sealed class RuleMoves(ICatalog meta, INodes nodes, RangeSizes sizes, TimeProvider time)
 {
     /// <summary>The last view in which there was nothing to do.</summary>
-    private volatile MetaSnapshot? _settled;
+    private volatile CatalogSnapshot? _settled;
 
-    public bool IsDue(MetaSnapshot snapshot) => !ReferenceEquals(snapshot, _settled);
+    public bool IsDue(CatalogSnapshot snapshot) => !ReferenceEquals(snapshot, _settled);
 
     /// <summary>Makes one attempt to write what is due.</summary>
     public async Task GoOnAsync(CancellationToken cancellationToken)
@@ -46,7 +46,7 @@ internal sealed class RuleMoves(ICatalog meta, INodes nodes, RangeSizes sizes, T
     /// The rows of the moves. Each belongs to the newest operation that covers its keyspace, or to a new one. Pure.
     /// </summary>
     public static List<MetaChange> Begin(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         Func<RangeId, RangeSize> sizeOf,
         DateTimeOffset now,
         Guid id

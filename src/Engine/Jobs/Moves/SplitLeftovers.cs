@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 internal static class SplitLeftovers
 {
     /// <summary>Whether a copy of the replica could have keys of another rule.</summary>
-    public static bool WouldBeCopied(MetaSnapshot? snapshot, RangeReplica replica) =>
+    public static bool WouldBeCopied(CatalogSnapshot? snapshot, RangeReplica replica) =>
         snapshot is { Regions.Count: > 1 }
         && snapshot.FindRange(replica.Range) is { } range
         && snapshot.FindKeyspace(range.Keyspace) is { Keyspace.Regions.Rules.Count: > 0 }

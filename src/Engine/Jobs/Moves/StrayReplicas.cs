@@ -29,7 +29,7 @@ internal sealed class StrayReplicas(
 
     public TimeSpan Interval => TimeSpan.FromSeconds(5);
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         if (snapshot.FindNode(nodes.Self) is null or { State: NodeState.Removed })
             yield break;
@@ -52,7 +52,7 @@ internal sealed class StrayReplicas(
         );
     }
 
-    private List<(RangeDescriptor Range, ReplicaDescriptor Replica)> Find(MetaSnapshot snapshot) =>
+    private List<(RangeDescriptor Range, ReplicaDescriptor Replica)> Find(CatalogSnapshot snapshot) =>
         [
             .. store
                 .Ranges.Select(range => (Range: range, Replica: store.Find(range).GetValueOrDefault()))

@@ -230,7 +230,7 @@ internal sealed class VoterChanges(
         );
 
     private static IEnumerable<MetaChange> Record(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RangeDescriptor range,
         ReplicaDescriptor[] voters,
         long sent

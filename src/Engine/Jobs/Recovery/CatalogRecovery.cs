@@ -26,7 +26,7 @@ internal sealed class CatalogRecovery
     public CatalogRecovery(RangeReplica old, string self, IReadOnlyList<string> lost)
     {
         (_whole, _self, _lost) = (old.ReadWholeLog(), self, lost);
-        Snapshot = MetaSnapshot.FromRows(
+        Snapshot = CatalogSnapshot.FromRows(
             VersionPages
                 .ReadNewest(_whole, CatalogRange.Formed([]))
                 .Select(row => new ScanItem(
@@ -39,7 +39,7 @@ internal sealed class CatalogRecovery
     }
 
     /// <summary>The catalog by the whole log.</summary>
-    public MetaSnapshot Snapshot { get; }
+    public CatalogSnapshot Snapshot { get; }
 
     public (Epoch Epoch, Lsn Lsn, Timestamp Time) LastRecord =>
         (_whole.Log.LastEpoch, _whole.Log.LastLsn, _whole.Log.LastTimestamp);

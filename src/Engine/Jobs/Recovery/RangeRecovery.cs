@@ -223,7 +223,7 @@ internal sealed class RangeRecovery(
     /// <summary>
     /// First records the splits that have happened, as a leader would. Only its upper range may have the keys.
     /// </summary>
-    private async Task<MetaSnapshot> ReadCatalogAsync(CancellationToken cancellationToken)
+    private async Task<CatalogSnapshot> ReadCatalogAsync(CancellationToken cancellationToken)
     {
         if (!await meta.TryRefreshAsync(CatalogTimeout, cancellationToken))
             throw Failed(
@@ -252,7 +252,7 @@ internal sealed class RangeRecovery(
 
     /// <summary>Every node that is up must answer, so that no replica is overlooked.</summary>
     private async Task<RecoveryPlan> PlanAsync(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         RecoveryRequest request,
         CancellationToken cancellationToken
     )

@@ -21,7 +21,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 /// <param name="request">What the operator calls lost.</param>
 /// <param name="reports">Those of all members that are up.</param>
 internal sealed class RecoveryPlan(
-    MetaSnapshot snapshot,
+    CatalogSnapshot snapshot,
     RecoveryRequest request,
     IReadOnlyDictionary<string, NodeReport> reports
 )

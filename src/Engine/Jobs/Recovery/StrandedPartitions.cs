@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 /// <param name="replicas">What the live nodes report.</param>
 /// <param name="mayReturn">Whether a node is down, and the operator does not call it lost.</param>
 internal sealed class StrandedPartitions(
-    MetaSnapshot snapshot,
+    CatalogSnapshot snapshot,
     ILookup<RangeId, (string Node, ReplicaReport Report)> replicas,
     Func<string, bool> mayReturn
 )

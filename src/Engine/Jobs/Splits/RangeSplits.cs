@@ -116,7 +116,7 @@ internal sealed class RangeSplits(
         }
     }
 
-    private static RangeDescriptor Check(MetaSnapshot snapshot, RangeLeader leader, byte[] key)
+    private static RangeDescriptor Check(CatalogSnapshot snapshot, RangeLeader leader, byte[] key)
     {
         if (
             snapshot.FindRange(leader.Range) is not { } range

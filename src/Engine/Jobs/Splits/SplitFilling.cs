@@ -34,7 +34,7 @@ internal sealed class SplitFilling(
     /// there. A view from before the split does not know. A replica whose range was failed over must list the lost
     /// writes of both parts.
     /// </summary>
-    public static bool MayRemove(MetaSnapshot snapshot, RangeId range, Guid replica, SplitCodec.Head split) =>
+    public static bool MayRemove(CatalogSnapshot snapshot, RangeId range, Guid replica, SplitCodec.Head split) =>
         split.Right.Value < snapshot.Catalog.NextRangeId
         && snapshot.FindSplit(range)?.New.Id != split.Right
         && snapshot.FindSuccession(range) is null

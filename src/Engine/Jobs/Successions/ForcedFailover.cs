@@ -165,7 +165,7 @@ internal sealed class ForcedFailover(
         }
     }
 
-    private static OperationRow? FindDone(MetaSnapshot snapshot, FailoverRequest request, Timestamp upTo) =>
+    private static OperationRow? FindDone(CatalogSnapshot snapshot, FailoverRequest request, Timestamp upTo) =>
         snapshot
             .Failovers.Where(failover =>
                 (failover.Region, failover.To, failover.UpTo) == (request.Region, request.To, upTo)
@@ -259,7 +259,7 @@ internal sealed class ForcedFailover(
             ]
         : [];
 
-    private async Task<(MetaSnapshot Snapshot, ForcedPlan Plan)> PlanAsync(
+    private async Task<(CatalogSnapshot Snapshot, ForcedPlan Plan)> PlanAsync(
         FailoverRequest request,
         CancellationToken cancellationToken
     )

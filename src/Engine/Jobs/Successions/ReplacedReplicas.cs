@@ -33,13 +33,13 @@ internal sealed class ReplacedReplicas(
     /// Whether the old replicas may be the only complete copies: the range that took their place does not have its
     /// replicas yet.
     /// </summary>
-    public static bool MustKeep(MetaSnapshot snapshot, RangeId range) =>
+    public static bool MustKeep(CatalogSnapshot snapshot, RangeId range) =>
         snapshot.FindSuccessor(range) is { } successor
         && snapshot.FindActive(successor.Keyspace) is not null
         && snapshot.FindMove(successor.Id) is { IsReached: false };
 
     /// <summary>The same, or this node's replica is the only copy that its region has of a successor's keys.</summary>
-    private bool MustKeepHere(MetaSnapshot snapshot, RangeId range) =>
+    private bool MustKeepHere(CatalogSnapshot snapshot, RangeId range) =>
         MustKeep(snapshot, range) || (store.Find(range) is { } here && snapshot.FindDependents(here.Id).Any());
 
     /// <summary>
@@ -47,7 +47,7 @@ internal sealed class ReplacedReplicas(
     /// over with it. No replica of these may have been filled yet.
     /// </summary>
     public static IEnumerable<RangeDescriptor> FindListed(
-        MetaSnapshot snapshot,
+        CatalogSnapshot snapshot,
         SuccessionRow succession,
         Guid replica,
         bool hasUnfinishedSplit
@@ -61,7 +61,7 @@ internal sealed class ReplacedReplicas(
                 || Array.Exists(range.EarlierCopies ?? [], copy => copy.Replica.Id == replica)
             );
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         if (snapshot.Failovers.Count == 0)
             yield break;
@@ -105,7 +105,11 @@ internal sealed class ReplacedReplicas(
     /// Every replica lists what it has, so the list has each write that a majority acknowledged. A damaged replica
     /// keeps its files.
     /// </summary>
-    private async Task ListAsync(MetaSnapshot snapshot, SuccessionRow succession, CancellationToken cancellationToken)
+    private async Task ListAsync(
+        CatalogSnapshot snapshot,
+        SuccessionRow succession,
+        CancellationToken cancellationToken
+    )
     {
         var range = succession.Range;
         await store.StopAsync(range.Id);

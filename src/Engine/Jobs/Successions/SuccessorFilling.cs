@@ -34,7 +34,7 @@ internal sealed class SuccessorFilling(
 
     public int MaxAtOnce => 4;
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot) =>
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot) =>
         FindDue(snapshot)
             .Select(row => new JobStep(
                 row.Successor,
@@ -45,7 +45,7 @@ internal sealed class SuccessorFilling(
     /// <summary>
     /// The successors that may still need this node. One without its first voter was led, so it was filled.
     /// </summary>
-    public IEnumerable<SuccessionRow> FindDue(MetaSnapshot snapshot) =>
+    public IEnumerable<SuccessionRow> FindDue(CatalogSnapshot snapshot) =>
         snapshot.Successions.Where(row =>
             row.Source.Node == nodes.Self
             && snapshot.FindRange(row.Successor)?.On(nodes.Self)?.Id == row.First
@@ -59,7 +59,7 @@ internal sealed class SuccessorFilling(
             .Where(row => _stalled.ContainsKey(row.Successor))
             .Select(row => new RefusedCopy(row.Successor, _stalled[row.Successor]));
 
-    private async Task FillAsync(MetaSnapshot snapshot, SuccessionRow row, CancellationToken stopping)
+    private async Task FillAsync(CatalogSnapshot snapshot, SuccessionRow row, CancellationToken stopping)
     {
         await store.StopAsync(row.Holder);
         var voters = new RangeConfiguration([new(nodes.Self, row.First)], []);

@@ -34,14 +34,14 @@ internal sealed partial class LeaseSweeps(
 
     public int MaxAtOnce => 4;
 
-    public IEnumerable<JobStep> Next(MetaSnapshot snapshot)
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
         foreach (var ended in _progress.Keys.Except(snapshot.Sweeps.Select(row => row.Id)).ToList())
             _progress.Remove(ended);
         return [.. snapshot.Sweeps.SelectMany(row => StepsOf(snapshot, row))];
     }
 
-    private IEnumerable<JobStep> StepsOf(MetaSnapshot snapshot, SweepRow row)
+    private IEnumerable<JobStep> StepsOf(CatalogSnapshot snapshot, SweepRow row)
     {
         if (!_progress.TryGetValue(row.Id, out var progress))
             _progress[row.Id] = progress = new(time.GetTimestamp(), []);

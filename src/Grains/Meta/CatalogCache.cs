@@ -17,7 +17,7 @@ namespace GrainDb.Grains.Meta;
 /// This node's view of the catalog. Placement and routing read it without waiting; whoever finds it too old asks for
 /// a refresh, and all who ask at once share one. Where the catalog itself is, the node's storage remembers.
 /// </summary>
-internal sealed class MetaCache : ICatalog
+internal sealed class CatalogCache : ICatalog
 {
     private const int PageRows = KeyLimits.MaxScanLimit;
 
@@ -45,8 +45,8 @@ internal sealed class MetaCache : ICatalog
     private readonly TimeProvider _time;
     private readonly CatalogFile? _file;
     private readonly ulong _sender = (ulong)Random.Shared.NextInt64();
-    private Task<MetaSnapshot>? _refresh;
-    private volatile MetaSnapshot? _current;
+    private Task<CatalogSnapshot>? _refresh;
+    private volatile CatalogSnapshot? _current;
 
     /// <summary>
     /// The rows that the last refresh read: none in a database of one region, and null before the first. Only the
@@ -57,7 +57,7 @@ internal sealed class MetaCache : ICatalog
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
     private long _confirmedAt;
 
-    public MetaCache(NodeStorage storage, LeaderRoutes routes, TimeProvider time, CatalogFile? file = null)
+    public CatalogCache(NodeStorage storage, LeaderRoutes routes, TimeProvider time, CatalogFile? file = null)
     {
         _file = file;
         _storage = storage;
@@ -68,7 +68,7 @@ internal sealed class MetaCache : ICatalog
     /// <summary>Where the catalog is.</summary>
     public RangeDescriptor MetaRange => _storage.MetaRange;
 
-    public MetaSnapshot? Current => _current;
+    public CatalogSnapshot? Current => _current;
 
     /// <summary>
     /// The newest failover in this node's first view. The node has never acted on a view from before it.
@@ -96,16 +96,16 @@ internal sealed class MetaCache : ICatalog
 
     /// <summary>A view that is at least as new as this call.</summary>
     /// <exception cref="GrainDbException">The catalog cannot be read, or does not exist yet.</exception>
-    public async Task<MetaSnapshot> RefreshAsync(CancellationToken cancellationToken)
+    public async Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken)
     {
-        Task<MetaSnapshot>? underway;
+        Task<CatalogSnapshot>? underway;
         lock (_lock)
             underway = _refresh;
 
         // One that is under way may have read before the caller's reason arose: wait for it, then share the next one.
         if (underway is not null)
             await ((Task)underway).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Task<MetaSnapshot> next;
+        Task<CatalogSnapshot> next;
         lock (_lock)
             next = _refresh is null || _refresh == underway ? _refresh = FetchAsync() : _refresh;
         return await next.WaitAsync(cancellationToken);
@@ -150,7 +150,7 @@ internal sealed class MetaCache : ICatalog
     /// <returns>False: somebody else changed the catalog first; refresh and decide again.</returns>
     /// <exception cref="GrainDbException">The write failed otherwise.</exception>
     public async Task<bool> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         CancellationToken cancellationToken
@@ -161,7 +161,7 @@ internal sealed class MetaCache : ICatalog
     /// The write failed otherwise, or the stamp's key belongs to another request.
     /// </exception>
     public Task<MetaChangeResult> TryChangeAsync(
-        MetaSnapshot based,
+        CatalogSnapshot based,
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
@@ -304,7 +304,7 @@ internal sealed class MetaCache : ICatalog
         }
     }
 
-    private async Task<MetaSnapshot> FetchAsync()
+    private async Task<CatalogSnapshot> FetchAsync()
     {
         // Off the caller's scheduler: the fetch is shared and must not die with one grain's activation.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -334,7 +334,7 @@ internal sealed class MetaCache : ICatalog
             }
 
             var rows = await ReadAllAsync(catalog.ReadTimestamp).ConfigureAwait(false);
-            var snapshot = MetaSnapshot.FromRows(rows);
+            var snapshot = CatalogSnapshot.FromRows(rows);
             if (_current is null || snapshot.Version >= _current.Version)
             {
                 _rows = (snapshot.Version, snapshot.Regions.Count > 1 ? rows : []);
@@ -355,23 +355,23 @@ internal sealed class MetaCache : ICatalog
     }
 
     [MemberNotNull(nameof(_current))]
-    private void Show(MetaSnapshot snapshot)
+    private void Show(CatalogSnapshot snapshot)
     {
         if (_current is null && snapshot.Failovers is [.., var last])
             FailoverBeforeStart = last.Id;
         _current = snapshot;
     }
 
-    private bool IsBeforeRecovery(MetaSnapshot snapshot) =>
+    private bool IsBeforeRecovery(CatalogSnapshot snapshot) =>
         snapshot.FindRange(RangeId.Meta)?.Generation < MetaRange.Generation;
 
-    private void Keep(MetaSnapshot snapshot)
+    private void Keep(CatalogSnapshot snapshot)
     {
         if (_rows?.Rows is [_, ..] rows)
             _file?.Save(snapshot.Version, rows);
     }
 
-    private void Remember(MetaSnapshot snapshot)
+    private void Remember(CatalogSnapshot snapshot)
     {
         if (snapshot.FindRange(RangeId.Meta) is { } metaRange)
             _storage.RememberMetaRange(metaRange, snapshot.Version, snapshot.Catalog.DatabaseId);

@@ -12,7 +12,7 @@ using GrainDb.Interfaces.Ring;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>An immutable view of the catalog at one version.</summary>
-internal sealed class MetaSnapshot
+internal sealed class CatalogSnapshot
 {
     private readonly FrozenDictionary<string, KeyspaceMap> _keyspaces;
     private readonly FrozenDictionary<RangeId, RangeDescriptor> _ranges;
@@ -22,7 +22,7 @@ internal sealed class MetaSnapshot
     private readonly FrozenDictionary<RangeId, SuccessionRow> _successions;
     private readonly ILookup<Guid, RangeDescriptor> _dependents;
 
-    private MetaSnapshot(Timestamp version, CatalogRow catalog, Rows rows)
+    private CatalogSnapshot(Timestamp version, CatalogRow catalog, Rows rows)
     {
         Version = version;
         Catalog = catalog;
@@ -343,7 +343,7 @@ internal sealed class MetaSnapshot
 
     /// <summary>Builds the view from the rows of one scan.</summary>
     /// <exception cref="InvalidDataException">The catalog row is missing, or a row cannot be read.</exception>
-    public static MetaSnapshot FromRows(IEnumerable<ScanItem> rows)
+    public static CatalogSnapshot FromRows(IEnumerable<ScanItem> rows)
     {
         (Timestamp Version, CatalogRow Row)? catalog = null;
         var known = new Rows();
@@ -407,7 +407,7 @@ internal sealed class MetaSnapshot
         }
 
         return catalog is { } found
-            ? new MetaSnapshot(found.Version, found.Row, known)
+            ? new CatalogSnapshot(found.Version, found.Row, known)
             : throw new InvalidDataException("the catalog lacks its row 'catalog'");
     }
 }
