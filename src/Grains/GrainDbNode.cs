@@ -1,14 +1,16 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Keys;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Access;
 using GrainDb.Grains.Backups;
-using GrainDb.Grains.Changes;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Failover;
@@ -89,6 +91,7 @@ public static class GrainDbNode
         services.AddSingleton<DirectoryShares>();
         services.AddSingleton<LocalRanges>();
         services.AddSingleton<CatalogFile>();
+        services.AddSingleton<ICatalogStore>(provider => provider.GetRequiredService<CatalogFile>());
         services.AddSingleton<CatalogCache>();
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<MetaRequests>();
@@ -107,7 +110,7 @@ public static class GrainDbNode
         services.AddSingleton<IncomingCopies>();
         services.AddSingleton<CopyRoom>();
         services.AddSingleton<SplitCatalog>();
-        services.AddSingleton<RangeCalls>();
+        services.AddSingleton<RangeRouter>();
         services.AddSingleton<RangeObserver>();
         services.AddSingleton<MajorityCheck>();
         services.AddSingleton<ReadRouting>();

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Routing;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
 
@@ -37,10 +38,12 @@ public sealed class ControlTests
     [InlineData(nameof(ControlFaults.UnconditionalCatalog), 3, "is used twice")]
     [InlineData(nameof(ControlFaults.AnySource), 75, "that a remaining voter has")]
     [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
+    [InlineData(nameof(RoutingFaults.IgnoreFailover), 23, "what it has read of a lost write")]
     [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 13, "reading all keys")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
-        var list = error == nameof(FailoverFaults.CutAboveIntent) ? typeof(FailoverFaults) : typeof(ControlFaults);
+        Type[] lists = [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults)];
+        var list = lists.Single(each => DeliberateErrors.NamesIn(each).Contains(error));
         using var made = DeliberateErrors.Make(list, error);
         SeedSearch.Notices(error, seed, each =>
             ControlRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true

@@ -34,6 +34,14 @@ internal static class CatalogCalls
         }
     }
 
+    /// <summary>Refreshes the view, and returns whether the catalog has answered in time.</summary>
+    public static Task<bool> TryRefreshAsync(
+        this ICatalog catalog,
+        TimeSpan timeout,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    ) => TryAsync(catalog.RefreshAsync, timeout, time, cancellationToken);
+
     /// <summary>Whether a refresh succeeds in time.</summary>
     public static async Task<bool> TryAsync(
         Func<CancellationToken, Task> refresh,

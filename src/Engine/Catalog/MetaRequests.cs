@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Catalog;
 
 /// <summary>
 /// The catalog for requests of users, who would see a 503 whenever its leader changes, as in every rolling restart.
-/// What certainly did not happen because it has no leader is tried again, as <c>RangeCalls</c> does for
+/// What certainly did not happen because it has no leader is tried again, as <c>RangeRouter</c> does for
 /// keys, until the caller's time or <see cref="RetryTimeout"/> is over. The node's own loops use
 /// <see cref="ICatalog"/>: they come again anyway.
 /// </summary>

@@ -6,11 +6,11 @@ internal abstract record HealthInput
     /// <summary>The membership table or a link to another region has changed.</summary>
     /// <param name="Up">The nodes that are up, each with its instance: a text that differs after every restart.</param>
     /// <param name="Remote">The nodes of other regions. Their links watch them, so they get no pings.</param>
-    /// <param name="CutOff">Those of them in whose region no node answers.</param>
+    /// <param name="CutOff">Those of them in whose region no node answers, each with that region.</param>
     public sealed record Membership(
         IReadOnlyDictionary<string, string> Up,
         IReadOnlySet<string> Remote,
-        IReadOnlySet<string> CutOff
+        IReadOnlyDictionary<string, string> CutOff
     ) : HealthInput;
 
     /// <summary>The members of the database by the catalog, and those of them that it lists as lost.</summary>

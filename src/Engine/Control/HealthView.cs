@@ -29,7 +29,14 @@ internal sealed class HealthView(ImmutableDictionary<string, NodeVerdict> nodes)
     /// <summary>The first of <see cref="Rank"/>; null if no node is up.</summary>
     public string? FirstToLead(IEnumerable<string> order) => Rank(order).FirstOrDefault();
 
-    /// <summary>Whether the voters have no majority in the regions that this node reaches.</summary>
-    public bool IsCutOff(ReplicaDescriptor[] voters) =>
-        voters.Length > 0 && voters.Count(voter => this[voter.Node].IsCutOff) * 2 >= voters.Length;
+    /// <summary>Names the unreachable regions of the voters if those leave them no majority; otherwise null.</summary>
+    public string? FindCutOff(ReplicaDescriptor[] voters)
+    {
+        if (!IsAnyCutOff)
+            return null;
+        var regions = voters.Select(voter => this[voter.Node].CutOffRegion).OfType<string>().ToList();
+        return regions.Count > 0 && regions.Count * 2 >= voters.Length
+            ? string.Join(" and ", regions.Distinct(StringComparer.Ordinal))
+            : null;
+    }
 }

@@ -16,6 +16,9 @@ internal interface ILeaderHost
     /// <summary>The strong ranges whose replicas are in memory.</summary>
     IEnumerable<RangeId> OpenRanges { get; }
 
+    /// <summary>The leaders that take requests here, as they are now.</summary>
+    IEnumerable<RangeLeader> Leaders { get; }
+
     /// <summary>Null if the replica is not in memory.</summary>
     ReplicaAcceptor? FindOpen(RangeId range);
 

@@ -1,9 +1,12 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Control;
 
@@ -21,13 +24,16 @@ internal interface INodes
 
     HealthView Health { get; }
 
+    /// <summary>Any thread may use it.</summary>
+    Random Random { get; }
+
     /// <summary>Whether the database has regions with a membership of their own.</summary>
     bool HasLinkedRegions { get; }
 
     bool IsUp(string node) => Health[node].IsUp;
 
     /// <summary>Names the unreachable regions of a strong range if they leave it no majority; otherwise null.</summary>
-    string? FindCutOff(RangeDescriptor range);
+    string? FindCutOff(RangeDescriptor range) => Health.FindCutOff(range.Replicas);
 
     /// <summary>Reads the membership now: a node that became active a moment ago may not be known here yet.</summary>
     Task RefreshMembershipAsync(CancellationToken cancellationToken);
@@ -37,6 +43,23 @@ internal interface INodes
 
     /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
     Task<T> RunAsync<T>(Func<T> work);
+
+    /// <summary>Leaves the caller's thread if that must not be held up, as one that serves sockets.</summary>
+    ConfiguredTaskAwaitable LeaveSocketThreadAsync();
+
+    /// <summary>The shortest time in which a node has answered so far; zero if it never has.</summary>
+    TimeSpan LeastRoundTripTo(string node);
+
+    /// <summary>Whether a call itself has failed, rather than the code around it.</summary>
+    bool IsCallFailure(Exception exception);
+
+    /// <summary>Whether a call has failed because its node is down, and not only for a moment.</summary>
+    bool FindsNoNode(Exception exception);
+
+    /// <summary>The failure that the exception of a call stands for; null if the call itself has not failed.</summary>
+    /// <param name="exception">How the call ended.</param>
+    /// <param name="unanswered">The failure if the other node may have got the call.</param>
+    Failure? ToFailure(Exception exception, Failure unanswered);
 
     /// <summary>
     /// Waits until a call to a node ends, however it does. Returns false if the node is silent before.
@@ -51,6 +74,26 @@ internal interface INodes
 
     /// <summary>Asks a node to campaign unless it leads, and returns whether it leads.</summary>
     Task<bool> AskToCampaignAsync(string node, RangeId range, ElectionReason reason);
+
+    /// <summary>A node's leader of a range. Its answer is <see cref="NotLed"/> if the node has none.</summary>
+    IKeyRange LeaderOn(string node, RangeId range);
+
+    /// <summary>Reads a node's replica, which need not lead.</summary>
+    ValueTask<ReadResult> ReadReplicaAsync(string node, RangeId range, RangeRead request);
+
+    ValueTask<ScanResult> ScanReplicaAsync(string node, RangeId range, RangeScan request);
+
+    /// <summary>Asks a node's leaders for the outcome of a transaction.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="ranges">The ranges to ask; null for all.</param>
+    /// <param name="fences">Whether a range that knows no outcome refuses the transaction from now on.</param>
+    Task<TransactionMemories> SearchTransactionAsync(
+        string node,
+        TransactionId transaction,
+        RangeId[]? ranges,
+        bool fences
+    );
 
     Task<NodeReport> ReportAsync(string node);
 

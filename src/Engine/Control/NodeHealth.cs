@@ -76,7 +76,8 @@ internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeS
         Watch(membership.Up.Keys.Concat(membership.Remote), now);
         foreach (var (name, node) in _nodes)
         {
-            (node.IsRemote, node.IsCutOff) = (membership.Remote.Contains(name), membership.CutOff.Contains(name));
+            node.IsRemote = membership.Remote.Contains(name);
+            node.CutOffRegion = membership.CutOff.GetValueOrDefault(name);
             if (!membership.Up.TryGetValue(name, out var instance))
             {
                 node.DeadSince ??= now;
@@ -124,7 +125,8 @@ internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeS
             IsStopping = node.Run is { IsStopping: true },
             IsSettling = now - node.Run?.ReturnedAt < options.SettlingTime,
             HasWrongClock = node.HasWrongClock,
-            IsCutOff = node.IsCutOff,
+            IsRemote = node.IsRemote,
+            CutOffRegion = node.CutOffRegion,
         };
 
     private sealed class Watched
@@ -138,7 +140,7 @@ internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeS
 
         public bool IsRemote { get; set; }
 
-        public bool IsCutOff { get; set; }
+        public string? CutOffRegion { get; set; }
 
         public bool HasWrongClock { get; set; }
     }

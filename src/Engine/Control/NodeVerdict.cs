@@ -15,8 +15,13 @@ internal readonly record struct NodeVerdict
     /// <summary>It returned less than <see cref="ControlOptions.SettlingTime"/> ago.</summary>
     public bool IsSettling { get; init; }
 
-    /// <summary>No node of its region answers.</summary>
-    public bool IsCutOff { get; init; }
+    /// <summary>It belongs to the membership of another region.</summary>
+    public bool IsRemote { get; init; }
+
+    /// <summary>Its region, if no node of that answers; otherwise null.</summary>
+    public string? CutOffRegion { get; init; }
+
+    public bool IsCutOff => CutOffRegion is not null;
 
     /// <summary>The membership counts it as up, whether it answers or not.</summary>
     public bool IsUp => Liveness is not (Liveness.Dead or Liveness.Lost);

@@ -46,7 +46,7 @@ internal sealed class RangeSupervisor(ControlOptions options)
         _leaderlessSince = replica.State == LeaderState.None && facts.IsAlwaysLed ? _leaderlessSince ?? now : null;
         if (replica.State == LeaderState.Leading || replica.LeaseOverFor < TimeSpan.Zero)
             _hasCampaigned = false;
-        if (facts.Health.IsCutOff(replica.Voters))
+        if (facts.Health.FindCutOff(replica.Voters) is not null)
             return replica.State is LeaderState.None or LeaderState.Following ? null : new SupervisorEffect.StepDown();
         if (now - _lastAction < options.ActionPause)
             return null;

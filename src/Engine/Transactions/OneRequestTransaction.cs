@@ -30,7 +30,7 @@ public sealed class OneRequestTransaction
     private readonly TransactRequest _request;
 
     /// <param name="context">The node's context.</param>
-    /// <param name="request">A valid request (<see cref="WhyNot(TransactRequest, CoordinatorContext)"/>).</param>
+    /// <param name="request">A valid request (<see cref="Validate(TransactRequest, CoordinatorContext)"/>).</param>
     public OneRequestTransaction(CoordinatorContext context, TransactRequest request)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -40,7 +40,7 @@ public sealed class OneRequestTransaction
     }
 
     /// <summary>Returns why the request is invalid; null if it is valid.</summary>
-    public static Failure? WhyNot(TransactRequest request, CoordinatorContext context)
+    public static Failure? Validate(TransactRequest request, CoordinatorContext context)
     {
         ArgumentNullException.ThrowIfNull(request);
         ArgumentNullException.ThrowIfNull(context);
@@ -62,8 +62,8 @@ public sealed class OneRequestTransaction
 
         return request
             .Checks.Select(check => KeyLimits.Check(check.Key))
-            .Concat(request.Reads.Select(WhyNot))
-            .Concat(request.Writes.Select(write => WhyNot(write, context)))
+            .Concat(request.Reads.Select(Validate))
+            .Concat(request.Writes.Select(write => Validate(write, context)))
             .FirstOrDefault(failure => failure is not null)
             ?? CheckTotals(request);
     }
@@ -343,7 +343,7 @@ public sealed class OneRequestTransaction
 
     private static long SizeOf(ScanItem item) => item.Key.Length + item.Value.Length;
 
-    private static Failure? WhyNot(TransactRead read) =>
+    private static Failure? Validate(TransactRead read) =>
         read switch
         {
             { IsScan: false } => KeyLimits.Check(read.Start),
@@ -353,7 +353,7 @@ public sealed class OneRequestTransaction
             _ => null,
         };
 
-    private static Failure? WhyNot(TransactWrite write, CoordinatorContext context) =>
+    private static Failure? Validate(TransactWrite write, CoordinatorContext context) =>
         write.Write.Condition.Kind != ConditionKind.None
             ? Invalid("writes of a one-request transaction cannot have conditions; use checks")
         : write is { Increment: not null, Write.Kind: WriteKind.Delete }

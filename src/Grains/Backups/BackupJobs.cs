@@ -1,8 +1,8 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 

@@ -2,9 +2,8 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Eventual;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -19,7 +18,7 @@ namespace GrainDb.Grains.Backups;
 /// </summary>
 internal sealed class KeyspaceTransfer(
     CatalogCache meta,
-    RangeCalls calls,
+    RangeRouter router,
     EventualPartitions partitions,
     EventualTransport transport,
     TimeProvider time
@@ -133,14 +132,13 @@ internal sealed class KeyspaceTransfer(
         where T : IFailable<T>? =>
         run.RetryAsync(async () =>
         {
-            var result = await calls.RunAsync(
+            var result = await router.RunAsync(
+                RequestKind.Read,
                 snapshot =>
                 {
                     var range = Find(snapshot, map).Find(key);
-                    return call(calls.Leader(range.Id), range.Generation);
+                    return call(router.Leader(range.Id), range.Generation);
                 },
-                isWrite: false,
-                waitsForLeader: true,
                 CallTimeout,
                 run.Stopping,
                 snapshot => [snapshot.FindActive(map.Keyspace.Name)?.Find(key)]

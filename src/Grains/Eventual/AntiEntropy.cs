@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;

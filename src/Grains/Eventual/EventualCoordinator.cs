@@ -1,7 +1,7 @@
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;

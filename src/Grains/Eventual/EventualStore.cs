@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

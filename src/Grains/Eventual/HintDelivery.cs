@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;

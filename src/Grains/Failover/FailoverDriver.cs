@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Transactions;
 using Microsoft.Extensions.Logging;

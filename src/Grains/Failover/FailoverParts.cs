@@ -1,7 +1,7 @@
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;

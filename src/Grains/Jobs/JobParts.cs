@@ -5,9 +5,9 @@ using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Jobs.Sweeps;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -40,7 +40,7 @@ internal static class JobParts
         services.AddSingleton(new BalancerOptions(node.BalanceAfter));
         services.AddSingleton<NewReplicas>();
         services.AddSingleton<IReplicaStore, ReplicaStore>();
-        services.AddSingleton<IRangeCloser>(provider => provider.GetRequiredService<RangeCalls>());
+        services.AddSingleton<IRangeCloser>(provider => provider.GetRequiredService<RangeRouter>());
     }
 
     private static void AddJob<TJob>(this IServiceCollection services)

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Leases;
 

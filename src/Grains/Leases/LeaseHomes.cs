@@ -1,9 +1,9 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;

@@ -1,9 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -17,7 +16,7 @@ internal sealed class LeaseRanges(
     IKeyValueStore keys,
     SystemTransactions transactions,
     CatalogCache meta,
-    RangeCalls calls
+    RangeRouter router
 ) : ILeaseRanges
 {
     public RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key) =>
@@ -76,14 +75,14 @@ internal sealed class LeaseRanges(
             return WriteResult.Failed(fenced);
         var attempts = new WriteAttempts(meta.NewWriteId(), HasKey: idempotency is not null);
         return fence.Confirm(
-            await calls.WriteAsync(attempts, AttemptAsync, budget, cancellationToken, snapshot =>
+            await router.WriteAsync(attempts, AttemptAsync, budget, cancellationToken, snapshot =>
                 snapshot.FindActive(keyspace)?.Ranges ?? []
             )
         );
 
         ValueTask<WriteResult> AttemptAsync(CatalogSnapshot snapshot, WriteAttempts sent) =>
             snapshot.FindActive(keyspace) is { Ranges: [var range] }
-                ? calls
+                ? router
                     .Leader(range.Id)
                     .WriteAsync(
                         new RangeWrite(writes, range.Generation)

@@ -1,11 +1,11 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -174,5 +174,5 @@ internal sealed class LeaseStore(
     /// <summary>The transaction runs with the rights of the database, so this checks those of a client.</summary>
     private Failure? Check(TransactRequest request) =>
         request.Writes.Select(LeasedWrites.Check).FirstOrDefault(failure => failure is not null)
-        ?? OneRequestTransaction.WhyNot(request, clients);
+        ?? OneRequestTransaction.Validate(request, clients);
 }

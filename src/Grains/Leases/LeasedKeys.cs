@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Leases;
 
 /// <summary>Asks the leader of a range for its leased keys. The other keys and all values stay on its node.</summary>
-internal sealed class LeasedKeys(RangeCalls calls) : ILeasedKeys
+internal sealed class LeasedKeys(RangeRouter router) : ILeasedKeys
 {
     private const int KeysPerPage = 1_000;
 
@@ -21,7 +21,8 @@ internal sealed class LeasedKeys(RangeCalls calls) : ILeasedKeys
         TimeBudget budget,
         CancellationToken cancellationToken
     ) =>
-        calls.RunAsync(
+        router.RunAsync(
+            RequestKind.Read,
             snapshot =>
                 snapshot.FindActive(keyspace) is { } map
                     ? ScanRangeAsync(map, start, end)
@@ -30,8 +31,6 @@ internal sealed class LeasedKeys(RangeCalls calls) : ILeasedKeys
                             Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'")
                         )
                     ),
-            isWrite: false,
-            waitsForLeader: true,
             budget.Left,
             cancellationToken,
             snapshot => [snapshot.FindActive(keyspace)?.Find(start)]
@@ -54,7 +53,7 @@ internal sealed class LeasedKeys(RangeCalls calls) : ILeasedKeys
         {
             LeasedOnly = true,
         };
-        var page = await calls.Leader(range.Id).ScanAsync(scan);
+        var page = await router.Leader(range.Id).ScanAsync(scan);
         var partitioning = map.Keyspace.Partitioning;
         var isSplit = range.End is not null && (end is null || range.End.AsSpan().SequenceCompareTo(end) < 0);
         return page with

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.Logging;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;

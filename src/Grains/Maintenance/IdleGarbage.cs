@@ -1,8 +1,8 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;

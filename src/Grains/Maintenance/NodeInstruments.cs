@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Changes;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;

@@ -1,9 +1,9 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.Logging;

@@ -2,10 +2,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Meta;
@@ -19,7 +21,7 @@ internal sealed partial class CatalogFile(
     NodeStorage storage,
     TimeProvider time,
     ILogger<CatalogFile> logger
-)
+) : ICatalogStore
 {
     private const int Format = 1;
 
@@ -34,7 +36,16 @@ internal sealed partial class CatalogFile(
     private (Timestamp Version, long At)? _saved;
     private bool _hasFailed;
 
-    /// <summary>Keeps rows that the catalog has just confirmed.</summary>
+    public RangeDescriptor Location => storage.MetaRange;
+
+    public Task<bool> Admission => storage.Admission;
+
+    public void RememberLocation(CatalogSnapshot view)
+    {
+        if (view.FindRange(RangeId.Meta) is { } range)
+            storage.RememberMetaRange(range, view.Version, view.Catalog.DatabaseId);
+    }
+
     public void Save(Timestamp version, IReadOnlyList<ScanItem> rows)
     {
         lock (_gate)
@@ -50,8 +61,15 @@ internal sealed partial class CatalogFile(
         }
     }
 
+    /// <summary>Offers a view the bytes of such a file, this node's or another one's.</summary>
+    public void Offer(byte[]? copy, CatalogCache view)
+    {
+        if (TryParse(copy) is var (snapshot, age))
+            view.Adopt(snapshot, age, () => Save(snapshot.Version, copy!));
+    }
+
     /// <summary>Keeps the copy of another node, unless this one has saved a newer one.</summary>
-    public void Save(Timestamp version, byte[] copy)
+    private void Save(Timestamp version, byte[] copy)
     {
         lock (_gate)
         {
@@ -78,7 +96,7 @@ internal sealed partial class CatalogFile(
     }
 
     /// <returns>Null if the bytes are no copy of this node's database.</returns>
-    public (CatalogSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
+    private (CatalogSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
     {
         try
         {

@@ -33,6 +33,7 @@ internal static class FormerLogCategories
         ("GrainDb.Grains.Failover.FailoverCare", "GrainDb.Engine.Jobs.Successions.ReplacedReplicas"),
         ("GrainDb.Grains.Failover.ForcedFailover", "GrainDb.Engine.Jobs.Successions.ForcedFailover"),
         ("GrainDb.Grains.Failover.ReplacedReplicas", "GrainDb.Engine.Jobs.Successions.ReplacedReplicas"),
+        ("GrainDb.Grains.Ranges.RangeCalls", "GrainDb.Engine.Routing.RangeRouter"),
     ];
 
     /// <summary>Repeats each rule for an old category under the new one.</summary>

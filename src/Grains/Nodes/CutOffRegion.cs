@@ -1,3 +1,4 @@
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
@@ -45,7 +46,7 @@ internal sealed class CutOffRegion(
         )
             return false;
         if (meta.Current is null)
-            meta.Adopt(file.TryRead());
+            file.Offer(file.TryRead(), meta);
         if (
             !await AskOwnRegionAsync()
             || meta.Current is not { Catalog.HadCache: true } snapshot
@@ -70,7 +71,7 @@ internal sealed class CutOffRegion(
         await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var answers = asked.FindAll(answer => answer.IsCompletedSuccessfully);
         foreach (var answer in answers)
-            meta.Adopt(await answer);
+            file.Offer(await answer, meta);
         return answers.Count * 2 > asked.Count;
     }
 }

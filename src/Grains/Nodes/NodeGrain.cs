@@ -3,7 +3,8 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
@@ -42,7 +43,7 @@ internal sealed class NodeGrain(
     SuccessorFilling filling,
     NodeReplicas replicas,
     ReplicaHost host,
-    LocalRanges local,
+    LeaderMemories memories,
     AcceptorCalls calls,
     NodeHints hints,
     ConflictSearch conflicts,
@@ -99,52 +100,13 @@ internal sealed class NodeGrain(
     }
 
     public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) =>
-        Task.FromResult(Find(transaction, local.All));
+        memories.SearchAsync(transaction, ranges: null, fences: false);
 
     public Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction) =>
-        FenceAsync(transaction, local.All.Where(leader => leader.Range != RangeId.Meta));
+        memories.SearchAsync(transaction, ranges: null, fences: true);
 
-    public Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences)
-    {
-        var leaders = ranges.Select(range => local.Find(range)).OfType<RangeLeader>();
-        return fences ? FenceAsync(transaction, leaders) : Task.FromResult(Find(transaction, leaders));
-    }
-
-    private static TransactionMemories Find(TransactionId transaction, IEnumerable<RangeLeader> leaders)
-    {
-        var (commit, isAborted) = (Timestamp.Zero, false);
-        var asked = new List<RangeId>();
-        foreach (var leader in leaders)
-        {
-            if (!leader.Decisions.TryFindOutcome(transaction, out var outcome))
-                continue;
-            asked.Add(leader.Range);
-            commit = Timestamp.Later(commit, outcome.GetValueOrDefault());
-            isAborted |= outcome is { IsZero: true };
-        }
-
-        return new(commit, isAborted, [.. asked]);
-    }
-
-    private static async Task<TransactionMemories> FenceAsync(
-        TransactionId transaction,
-        IEnumerable<RangeLeader> leaders
-    )
-    {
-        var answers = await Task.WhenAll(
-            leaders.Select(async leader => (leader.Range, Result: await leader.Decisions.FenceAsync(transaction)))
-        );
-        var asked = answers.Where(answer => answer.Result?.Failure is null).ToList();
-        var outcomes = asked.Select(answer => answer.Result?.Outcome).OfType<Timestamp>().ToList();
-        return new TransactionMemories(
-            outcomes.DefaultIfEmpty().Max(),
-            outcomes.Exists(outcome => outcome.IsZero),
-            [.. asked.Select(answer => answer.Range)]
-        )
-        {
-            IsPrepared = asked.Exists(answer => answer.Result is null),
-        };
-    }
+    public Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences) =>
+        memories.SearchAsync(transaction, ranges, fences);
 
     public Task<bool> CoordinatesAsync(TransactionId transaction) =>
         Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));

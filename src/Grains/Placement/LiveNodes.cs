@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using GrainDb.Engine.Control;
-using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Placement;
 
@@ -70,19 +69,6 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
 
     /// <summary>Whether this node has just started, and still makes its first connections to other regions.</summary>
     public bool IsConnecting => HasRemoteNodes && !remote!.IsSettled;
-
-    /// <summary>
-    /// Names the unreachable regions of a strong range if they leave it no majority here; otherwise null.
-    /// </summary>
-    public string? FindCutOff(RangeDescriptor range)
-    {
-        if (UnreachableRegions.Count == 0)
-            return null;
-        var regions = range.Nodes.Select(UnreachableRegionOf).OfType<string>().ToList();
-        return regions.Count * 2 >= range.Replicas.Length
-            ? string.Join(" and ", regions.Distinct(StringComparer.Ordinal))
-            : null;
-    }
 
     /// <summary>
     /// Returns a live node through which a grain of a region can be called; null if the region is in this Orleans
@@ -170,7 +156,9 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
             new(
                 Silos.ToDictionary(node => node.Key, node => node.Value.ToParsableString(), StringComparer.Ordinal),
                 Remote.Keys.ToHashSet(StringComparer.Ordinal),
-                Remote.Keys.Where(name => Unreachable.Contains(Remote[name].Region)).ToHashSet(StringComparer.Ordinal)
+                Remote
+                    .Where(node => Unreachable.Contains(node.Value.Region))
+                    .ToDictionary(node => node.Key, node => node.Value.Region, StringComparer.Ordinal)
             );
     }
 }

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

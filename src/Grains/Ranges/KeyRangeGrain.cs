@@ -1,8 +1,7 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -25,7 +24,8 @@ internal sealed class KeyRangeGrain(
     LeaderRoutes routes,
     Elections elections,
     LiveNodes live,
-    CatalogCache meta
+    CatalogCache meta,
+    IGrainFactory grains
 ) : LeaderOperations, IGrainBase, IKeyRangeGrain
 {
     public IGrainContext GrainContext => context;
@@ -41,7 +41,7 @@ internal sealed class KeyRangeGrain(
         var finding = FindLeaderAsync(ElectionReason.Operator);
         await finding.Quietly();
         if (finding.IsCompletedSuccessfully)
-            await (await finding).Grain.HandOverAsync(target);
+            await (await finding).HandOverAsync(target);
         else
             elections.AskToCampaign(Range, target, ElectionReason.Operator);
     }
@@ -52,11 +52,10 @@ internal sealed class KeyRangeGrain(
         return Task.CompletedTask;
     }
 
-    public async Task<Lsn> CheckpointAsync() =>
-        await (await FindLeaderAsync(ElectionReason.Request)).Grain.CheckpointAsync();
+    public async Task<Lsn> CheckpointAsync() => await (await FindLeaderAsync(ElectionReason.Request)).CheckpointAsync();
 
     public async Task<Timestamp> CollectGarbageAsync() =>
-        await (await FindLeaderAsync(ElectionReason.Request)).Grain.CollectGarbageAsync();
+        await (await FindLeaderAsync(ElectionReason.Request)).CollectGarbageAsync();
 
     protected override async ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
@@ -71,21 +70,34 @@ internal sealed class KeyRangeGrain(
         {
             return TResult.Failed(exception.Failure);
         }
-        catch (LeaderReplacedException)
+        catch (Exception exception) when (ToReleased(exception) is { } released)
         {
-#pragma warning disable MA0054 // other callers cannot read that type
-
-            throw new TimeoutException($"the leader of range {Range} was replaced");
-#pragma warning restore MA0054
+            throw released;
         }
     }
+
+    /// <summary>Orleans clients and older nodes cannot read the engine's exceptions.</summary>
+    private Exception? ToReleased(Exception exception) =>
+        exception switch
+        {
+            LeaderReplacedException => new TimeoutException($"the leader of range {Range} was replaced"),
+            NoNodeException => new PlacementUnavailableException(exception.Message),
+            _ => null,
+        };
 
     private async ValueTask<RangeDescriptor?> DescribeAsync() =>
         meta.Find(Range) ?? (await meta.RefreshAsync(CancellationToken.None)).FindRange(Range);
 
-    private async Task<LeaderRoute> FindLeaderAsync(ElectionReason reason)
+    private async Task<IRangeLeaderGrain> FindLeaderAsync(ElectionReason reason)
     {
-        var remote = routes.FindRemote(Range, await DescribeAsync());
-        return remote.To(await remote.SearchAsync(new LeaderNeed(reason)));
+        try
+        {
+            var node = await routes.FindRemote(Range, await DescribeAsync()).SearchAsync(new LeaderNeed(reason));
+            return grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(Range, node).ToString());
+        }
+        catch (Exception exception) when (ToReleased(exception) is { } released)
+        {
+            throw released;
+        }
     }
 }

@@ -1,4 +1,4 @@
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
@@ -6,8 +6,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>The grain of a range lives in the region of the first node that can lead it.</summary>
-internal sealed class RangeHomes(CatalogCache meta, LiveNodes live, HealthMonitor health, LocalRanges local)
-    : IGrainHomes
+internal sealed class RangeHomes(CatalogCache meta, HealthMonitor health, LocalRanges local) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Range);
 
@@ -16,7 +15,7 @@ internal sealed class RangeHomes(CatalogCache meta, LiveNodes live, HealthMonito
         var id = new RangeId(grain.GetIntegerKey());
         if (local.Find(id) is not null || meta.Find(id) is not { } range)
             return null;
-        return live.FindCutOff(range) is { } region
+        return health.View.FindCutOff(range.Replicas) is { } region
             ? throw PlacementUnavailableException.OfRegion(region)
             : health.View.FirstToLead(range.Nodes);
     }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;

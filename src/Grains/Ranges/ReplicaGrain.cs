@@ -1,7 +1,7 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
@@ -31,7 +31,7 @@ internal sealed class ReplicaGrain(
     ReplicaHost host,
     AcceptorCalls calls,
     CatalogCache meta,
-    LiveNodes live
+    HealthMonitor health
 ) : Grain, IReplicaGrain
 {
     private RangeId _range;
@@ -127,7 +127,7 @@ internal sealed class ReplicaGrain(
         // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no
         // leader can serve them.
         if (
-            live.FindCutOff(descriptor) is not null
+            health.View.FindCutOff(descriptor.Replicas) is not null
             && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)
             && acceptor.Replica.ReserveLoad() is null
         )

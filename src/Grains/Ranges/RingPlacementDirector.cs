@@ -1,5 +1,5 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Orleans.Runtime.Placement;

@@ -1,16 +1,19 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Replicas;
 
-/// <summary>Carries the calls of the control plane out on Orleans.</summary>
+/// <summary>Carries the engine's calls to other nodes out on Orleans.</summary>
 internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonitor health, IGrainFactory grains) : INodes
 {
     /// <summary>The cause of an election travels in Orleans' request context.</summary>
@@ -21,6 +24,8 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public string Region => own.Region;
 
     public HealthView Health => health.View;
+
+    public Random Random => Random.Shared;
 
     public bool HasLinkedRegions => live.HasRemoteNodes;
 
@@ -34,13 +39,24 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
 
     public bool IsUp(string node) => live.IsUp(node);
 
-    public string? FindCutOff(RangeDescriptor range) => live.FindCutOff(range);
-
     public Task RefreshMembershipAsync(CancellationToken cancellationToken) => live.RefreshAsync(cancellationToken);
 
     public Guid NewId() => Guid.NewGuid();
 
     public Task<T> RunAsync<T>(Func<T> work) => Task.Run(work);
+
+    public ConfiguredTaskAwaitable LeaveSocketThreadAsync() =>
+        Task.CompletedTask.ConfigureAwait(
+            Thread.CurrentThread.IsThreadPoolThread ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ForceYielding
+        );
+
+    public TimeSpan LeastRoundTripTo(string node) => live.LeastRoundTripTo(node).GetValueOrDefault();
+
+    public bool IsCallFailure(Exception exception) => GrainCalls.IsCallFailure(exception);
+
+    public bool FindsNoNode(Exception exception) => exception is PlacementUnavailableException { IsElsewhere: false };
+
+    public Failure? ToFailure(Exception exception, Failure unanswered) => GrainCalls.ToFailure(exception, unanswered);
 
     public Task<bool> EndsBeforeSilenceAsync(string node, Task call) => health.EndsBeforeSilenceAsync(node, call);
 
@@ -48,8 +64,26 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public async Task<bool> AskToCampaignAsync(string node, RangeId range, ElectionReason reason)
     {
         RequestContext.Set(ReasonKey, reason.ToString());
-        return await grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(range, node).ToString()).StandAsync();
+        return await On<IRangeLeaderGrain>(node, range).StandAsync();
     }
+
+    public IKeyRange LeaderOn(string node, RangeId range) => On<IRangeLeaderGrain>(node, range);
+
+    public ValueTask<ReadResult> ReadReplicaAsync(string node, RangeId range, RangeRead request) =>
+        On<IReplicaGrain>(node, range).ReadAsync(request);
+
+    public ValueTask<ScanResult> ScanReplicaAsync(string node, RangeId range, RangeScan request) =>
+        On<IReplicaGrain>(node, range).ScanAsync(request);
+
+    public Task<TransactionMemories> SearchTransactionAsync(
+        string node,
+        TransactionId transaction,
+        RangeId[]? ranges,
+        bool fences
+    ) =>
+        ranges is not null ? On(node).SearchTransactionAsync(transaction, ranges, fences)
+        : fences ? On(node).FenceTransactionAsync(transaction)
+        : On(node).FindTransactionAsync(transaction);
 
     public Task<NodeReport> ReportAsync(string node) => On(node).ReportAsync();
 
@@ -89,4 +123,7 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public Task<Failure?> GiveUpAsync(string node, RangeId range, KeyGap[] gaps) => On(node).GiveUpAsync(range, gaps);
 
     private INodeGrain On(string node) => grains.GetGrain<INodeGrain>(node);
+
+    private T On<T>(string node, RangeId range)
+        where T : IGrainWithStringKey => grains.GetGrain<T>(new ReplicaKey(range, node).ToString());
 }

@@ -53,7 +53,4 @@ internal static partial class ReplicaHostLog
             + "if this repeats, give the node more memory"
     )]
     public static partial void OutOfMemory(ILogger logger, RangeId range);
-
-    [LoggerMessage(1314, LogLevel.Error, "a request to a range failed unexpectedly")]
-    public static partial void Unexpected(ILogger logger, Exception exception);
 }

@@ -100,6 +100,8 @@ internal sealed class ReplicaHost(
 
     public IEnumerable<RangeId> OpenRanges => Open.Select(slot => slot.Range);
 
+    public IEnumerable<RangeLeader> Leaders => local.All;
+
     public ReplicaAcceptor? FindOpen(RangeId range) => FindSlot(range)?.Acceptor;
 
     public RangeLeader? FindLeader(RangeId range) => local.Find(range);

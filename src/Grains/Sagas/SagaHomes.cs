@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -90,7 +90,7 @@ internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes l
         if (snapshot.FindActive(KeyspaceOf(id))?.Find(SagaKeys.Log(id)) is not { } range)
             // The grain waits there for its keyspace.
             return SagaId.RegionOf(id) is { } named ? live.EntranceTo(named, grain, health.View) : null;
-        if (live.FindCutOff(range) is { } cutOff)
+        if (health.View.FindCutOff(range.Replicas) is { } cutOff)
             throw PlacementUnavailableException.OfRegion(cutOff);
 
         // A range that survives its home is led by the next voters in its order.

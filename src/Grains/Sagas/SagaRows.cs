@@ -1,8 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -11,7 +10,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Writes to the keyspaces of sagas, which clients cannot.</summary>
-internal sealed class SagaRows(CatalogCache meta, RangeCalls calls, TimeProvider time)
+internal sealed class SagaRows(CatalogCache meta, RangeRouter router, TimeProvider time)
 {
     private const string ContentType = "application/json";
 
@@ -39,7 +38,7 @@ internal sealed class SagaRows(CatalogCache meta, RangeCalls calls, TimeProvider
     ) =>
         timeout <= TimeSpan.Zero
             ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
-            : calls.WriteAsync(
+            : router.WriteAsync(
                 new WriteAttempts(
                     stamp is null || mayRepeatStamp ? meta.NewWriteId() : WriteId.None,
                     HasKey: stamp is not null && mayRepeatStamp
@@ -76,7 +75,7 @@ internal sealed class SagaRows(CatalogCache meta, RangeCalls calls, TimeProvider
         IdempotencyStamp? stamp,
         WriteAttempts sent
     ) =>
-        calls
+        router
             .Leader(range.Id)
             .WriteAsync(
                 new RangeWrite(writes, range.Generation)

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;

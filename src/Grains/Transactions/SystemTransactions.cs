@@ -1,6 +1,6 @@
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Transactions;
 
@@ -10,9 +10,17 @@ namespace GrainDb.Grains.Transactions;
 /// Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces
 /// too. Their ids are signed, because a client gets one with an unknown outcome, and asks for it.
 /// </summary>
-internal class SystemTransactions(CoordinatorContext context, CatalogCache meta, RangeCalls calls, TimeProvider time)
+internal class SystemTransactions(CoordinatorContext context, CatalogCache meta, RangeRouter router)
 {
-    private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, meta, calls, time);
+    private readonly OneRequestRuns _runs = new(
+        context with
+        {
+            MayWriteSystem = true,
+        },
+        meta,
+        router,
+        TransactionInstruments.Answered
+    );
 
     /// <inheritdoc cref="ITransactionStore.TransactAsync"/>
     public virtual ValueTask<TransactResult> TransactAsync(

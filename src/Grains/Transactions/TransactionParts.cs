@@ -1,9 +1,10 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
@@ -51,9 +52,17 @@ internal static class TransactionParts
         services.AddSingleton<RunningCommits>();
         services.AddSingleton<OpenTransactions>();
         services.AddSingleton<CoordinatorRoutes>();
-        services.AddSingleton<OneRequestRuns>();
+        services.AddSingleton<ICoordinators>(provider => provider.GetRequiredService<CoordinatorRoutes>());
+        services.AddSingleton(provider => new OneRequestRuns(
+            provider.GetRequiredService<CoordinatorContext>(),
+            provider.GetRequiredService<CatalogCache>(),
+            provider.GetRequiredService<RangeRouter>(),
+            TransactionInstruments.Answered
+        ));
         services.AddSingleton<SystemTransactions>();
         services.AddSingleton<TransactionSearch>();
+        services.AddSingleton<TransactionOutcomes>();
+        services.AddSingleton<LeaderMemories>();
         services.AddSingleton<ITransactionStore, TransactionStore>();
         services.AddPart<TransactionRecoveries>();
         services.AddSingleton<TransactionRecovery>();

@@ -1,101 +1,21 @@
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Node;
-using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Transactions;
 
-/// <summary>
-/// Recovers the transactions that this node's leaders report, a few at a time. Those that only have to be resolved
-/// wait for their participants beside that.
-/// </summary>
+/// <summary>Runs the <see cref="RecoveryWorkers"/> while the node runs.</summary>
 internal sealed class TransactionRecoveries(
     RecoveryReports reports,
     TransactionRecovery recovery,
-    TransactionRegions regions,
-    CoordinatorRoutes coordinators,
+    ICoordinators coordinators,
     TimeProvider time,
     ILogger<TransactionRecoveries> logger
 ) : BackgroundLoop(time, logger)
 {
-    private const int MaxAtOnce = 16;
-
-    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(2);
-
     protected override TimeSpan Period => Continuous;
 
     protected override Task RoundAsync(CancellationToken stopping) =>
-        Task.WhenAll(Enumerable.Range(0, MaxAtOnce).Select(_ => WorkAsync(stopping)));
-
-    private async Task WorkAsync(CancellationToken stopping)
-    {
-        await foreach (var report in reports.ReadAllAsync(stopping))
-        {
-            if (!report.Commit.IsZero)
-            {
-                _ = FinishAsync(report);
-                continue;
-            }
-
-            try
-            {
-                await RecoverAsync(report).WaitAsync(stopping);
-            }
-            catch (Exception exception)
-                when (exception is not OperationCanceledException || !stopping.IsCancellationRequested)
-            {
-                CountFailures(1);
-                TransactionsLog.NotRecovered(Logger, exception, report.Transaction);
-            }
-            finally
-            {
-                reports.Done(report);
-            }
-        }
-    }
-
-    private async Task RecoverAsync(RecoveryReports.Report report)
-    {
-        // A coordinator that is cut off, silent or gone cannot finish, so its transaction counts as old at once.
-        var prepared = regions.IsCoordinatorCutOff(report.Transaction) ? Timestamp.Zero : report.Prepared;
-        var decision = await recovery.RecoverAsync(
-            report.Transaction,
-            report.Participants,
-            report.Deadline,
-            prepared,
-            RecoveryTimeout
-        );
-        if (decision is null && await coordinators.IsOrphanAsync(report.Transaction))
-            decision = await recovery.RecoverAsync(
-                report.Transaction,
-                report.Participants,
-                report.Deadline,
-                Timestamp.Zero,
-                RecoveryTimeout
-            );
-        if (decision is { } found)
-            TransactionsLog.Recovered(
-                Logger,
-                report.Transaction,
-                found.CommitTimestamp.IsZero ? "aborted" : $"committed at {found.CommitTimestamp}"
-            );
-    }
-
-    /// <summary>
-    /// Ends with the confirmations, which may take as long as a participant is away; the queue of resolutions bounds
-    /// how many wait. Never fails.
-    /// </summary>
-    private async Task FinishAsync(RecoveryReports.Report report)
-    {
-        if (
-            await recovery.FinishAsync(
-                new Resolution(report.Transaction, report.Commit),
-                report.Participants[1..],
-                report.Participants[0]
-            )
-        )
-            TransactionsLog.Finished(Logger, report.Transaction, report.Commit);
-        reports.Done(report);
-    }
+        new RecoveryWorkers(reports, recovery, coordinators, Logger).RunAsync(() => CountFailures(1), stopping);
 }

@@ -1,6 +1,6 @@
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
@@ -17,11 +17,11 @@ internal sealed class TransactionRegions(NodeOptions node, CatalogCache meta, Li
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Transaction);
 
-    public bool IsAnyUnreachable => live.UnreachableRegions.Count > 0;
-
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
     public string? UnreachableRegionOf(RangeId range) =>
-        IsAnyUnreachable && meta.Current?.FindSuccessor(range) is { } found ? live.FindCutOff(found) : null;
+        health.View.IsAnyCutOff && meta.Current?.FindSuccessor(range) is { } found
+            ? health.View.FindCutOff(found.Replicas)
+            : null;
 
     public string? NodeFor(GrainId grain) =>
         live.HasRemoteNodes && TransactionId.TryParse(grain.Key.ToString(), out var id) && OriginOf(id) is { } region

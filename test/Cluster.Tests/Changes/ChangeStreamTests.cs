@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Grains.Changes;
+using GrainDb.Engine.Feeds;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

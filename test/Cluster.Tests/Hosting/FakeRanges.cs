@@ -2,16 +2,17 @@ using System.Collections.Immutable;
 using System.Reflection;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Keys;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Changes;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Changes;
@@ -84,20 +85,28 @@ internal sealed class FakeRanges
         );
         Nodes = new OrleansNodes(options, Live, Health, grains);
         var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
-        var routes = Routes = new LeaderRoutes(local, host, Live, finder, ControlOptions.Default, grains, Time);
-        Cache = new CatalogCache(storage, routes, Time);
+        var routes = Routes = new LeaderRoutes(Nodes, host, finder, ControlOptions.Default, Time);
+        Cache = new CatalogCache(
+            new UnwrittenCatalog(storage.MetaRange),
+            routes,
+            Nodes,
+            Clock,
+            Time,
+            NullLogger<RangeRouter>.Instance
+        );
         Elections = new Elections(Nodes, Cache, finder);
-        Calls = new RangeCalls(Cache, routes, Time, NullLogger<RangeCalls>.Instance);
+        Calls = new RangeRouter(Cache, routes, Nodes, Time, NullLogger<RangeRouter>.Instance);
         Requests = new MetaRequests(Cache, Time);
-        Feed = new ChangeFeed(Cache, Requests, Calls, Clock, Time);
-        Fence = new FailoverFence(options, Cache, Clock);
+        Feed = new ChangeFeed(Cache, Requests, Calls, Nodes, Clock, Time);
+        Fence = new FailoverFence(Nodes, Cache, Clock);
         var ranges = new TransactionRanges(Cache, Requests, Calls, Fence);
         Keys = new KeyValueStore(
             Cache,
             Requests,
-            local,
+            Nodes,
+            host,
             Calls,
-            new ReadRouting(options, Cache, Live, local, Calls, grains, Time),
+            new ReadRouting(Nodes, host, Cache, Calls, Time),
             Fence,
             new RefusalRanges(Cache, Calls),
             new CoordinatorContext
@@ -134,7 +143,7 @@ internal sealed class FakeRanges
 
     public MetaRequests Requests { get; }
 
-    public RangeCalls Calls { get; }
+    public RangeRouter Calls { get; }
 
     public LeaderRoutes Routes { get; }
 
@@ -267,6 +276,17 @@ internal sealed class FakeRanges
                 State = ReplicaState.Member,
                 Role = Name == Ranges.LeadingNode ? ReplicaRole.Leader : ReplicaRole.Follower,
             };
+    }
+
+    private sealed class UnwrittenCatalog(RangeDescriptor location) : ICatalogStore
+    {
+        public RangeDescriptor Location => location;
+
+        public Task<bool> Admission { get; } = Task.FromResult(true);
+
+        public void RememberLocation(CatalogSnapshot view) { }
+
+        public void Save(Timestamp version, IReadOnlyList<ScanItem> rows) { }
     }
 
     private sealed class FakeMembership(string[] nodes, string[] down) : IClusterMembershipService
@@ -408,7 +428,7 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     public Func<RangeTransact, ValueTask<TransactResult>> Transacts { get; set; } =
         static _ => throw new InvalidOperationException("no transaction was expected here");
 
-    /// <summary>Another range that answers reads, history and commits in its place.</summary>
+    /// <summary>Another range that answers reads, history, commits and decisions in its place.</summary>
     public IKeyRange? Behind { get; set; }
 
     public override ValueTask<HistoryResult> HistoryAsync(RangeHistory request) =>
@@ -420,9 +440,20 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     /// <summary>What it says instead of the next writes that it is sent.</summary>
     public Queue<Failure> Refusals { get; } = [];
 
+    /// <summary>Whether it refuses the ids of writes, as if its clock were far behind the sender's.</summary>
+    public bool RefusesIds { get; set; }
+
     public override ValueTask<WriteResult> WriteAsync(RangeWrite request)
     {
         Writes.Add(request);
+        if (RefusesIds && !request.Id.IsNone)
+            return new(
+                new WriteResult
+                {
+                    Failure = Failure.NotApplied(ErrorCode.InvalidRequest, "the id is too far ahead"),
+                    IsIdUnusable = true,
+                }
+            );
         return new(
             Refusals.TryDequeue(out var refusal)
                 ? WriteResult.Failed(refusal)
@@ -431,6 +462,9 @@ internal sealed class FakeLeader(RangeId range) : SilentRange
     }
 
     public override ValueTask<TransactResult> TransactAsync(RangeTransact request) => Transacts(request);
+
+    public override ValueTask<RangeDecision> DecideAsync(RangeDecide request) =>
+        Behind?.DecideAsync(request) ?? base.DecideAsync(request);
 
     public override ValueTask<ReadResult> ReadAsync(RangeRead request)
     {

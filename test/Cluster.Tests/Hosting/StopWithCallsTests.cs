@@ -1,5 +1,6 @@
 using System.Reflection;
 using GrainDb.Cluster.Tests.Sagas;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;

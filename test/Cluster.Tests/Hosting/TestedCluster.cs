@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Moves;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;

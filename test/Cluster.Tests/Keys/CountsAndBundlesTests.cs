@@ -4,9 +4,9 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using static GrainDb.Cluster.Tests.Regions.ForcedFailoverTests;
 

@@ -46,6 +46,14 @@ public sealed class LostAnswerTests
     }
 
     [Fact]
+    public async Task A_leader_on_another_node_that_cannot_use_the_id_gets_the_write_without_one()
+    {
+        Leader.RefusesIds = true;
+        Assert.Null((await WriteAsync(null)).Failure);
+        Assert.Equal([false, true], Leader.Writes.Select(write => write.Id.IsNone));
+    }
+
+    [Fact]
     public async Task It_is_not_repeated_in_a_later_keyspace_of_the_same_name()
     {
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 

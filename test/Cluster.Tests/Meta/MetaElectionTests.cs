@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 

@@ -1,12 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using CsCheck;
-using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Orders;
-using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
@@ -272,8 +270,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
         : SystemTransactions(
             nodes.Service<CoordinatorContext>(0),
             nodes.Service<CatalogCache>(0),
-            nodes.Service<RangeCalls>(0),
-            TimeProvider.System
+            nodes.Service<RangeRouter>(0)
         )
     {
         public override ValueTask<TransactResult> TransactAsync(

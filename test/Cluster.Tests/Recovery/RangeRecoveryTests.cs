@@ -3,13 +3,13 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -60,7 +60,7 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
             Writes = [new("both"u8.ToArray(), WriteKind.Put, default, "", default, null)],
         };
         var prepared = await _cluster
-            .Service<RangeCalls>(kept)
+            .Service<RangeRouter>(kept)
             .Leader(pair.Id)
             .PrepareAsync(new(work, [anchor.Id, pair.Id]));
         await _cluster.Service<IReplicaStore>(lost).StopAsync(pair.Id);
@@ -68,7 +68,7 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
         Assert.Null(
             (
                 await _cluster
-                    .Service<RangeCalls>(kept)
+                    .Service<RangeRouter>(kept)
                     .Leader(anchor.Id)
                     .CommitAsync(new(work, [pair.Id], prepared.PrepareTimestamp))
             ).Failure

@@ -2,11 +2,10 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Eventual;
-using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Eventual;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,14 +1,14 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Backups;
-using GrainDb.Grains.Changes;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

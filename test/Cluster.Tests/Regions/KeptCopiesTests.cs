@@ -1,8 +1,7 @@
 using System.Net.Http.Json;
 using System.Text.Json;
-using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;

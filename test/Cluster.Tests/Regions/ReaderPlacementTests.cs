@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Keys;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Nodes;
-using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 

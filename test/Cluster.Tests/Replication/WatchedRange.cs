@@ -1,7 +1,6 @@
-using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
-using GrainDb.Grains.Meta;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,12 +1,12 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -74,6 +74,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
 
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         _ranges.Leader(FakeRanges.Left).Transacts = _leader.TransactAsync;
+        _ranges.Leader(FakeRanges.Left).Behind = _leader;
         var context = new CoordinatorContext
         {
             Ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence),
@@ -84,7 +85,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
             MaxValueBytes = KeyLimits.DefaultMaxValueBytes,
             Random = () => (ulong)Random.Shared.NextInt64(),
         };
-        _runs = new OneRequestRuns(context, _ranges.Cache, _ranges.Calls, TimeProvider.System);
+        _runs = new OneRequestRuns(context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { });
     }
 
     public async ValueTask DisposeAsync()
@@ -157,14 +158,20 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
     public async Task One_whose_answer_was_lost_is_not_said_to_be_undone_by_a_range_that_may_have_forgotten_it()
     {
         await PutAsync(Flag, "on");
-        var asked = 0;
         _ranges.Leader(FakeRanges.Left).Transacts = async request =>
         {
-            if (asked++ > 0)
-                return TransactResult.Failed(
-                    Failure.NotApplied(ErrorCode.TransactionExpired, "the deadline has passed")
-                );
+            _ranges.Leader(FakeRanges.Left).Transacts = _leader.TransactAsync;
             Assert.True((await _leader.TransactAsync(request)).Committed);
+
+            // This node shares the clock, so the deadline has passed here too. The next commit makes the range forget.
+            _clock.Restore(_clock.Now().Add(TimeSpan.FromHours(1)));
+            var next = new TransactionId(_clock.Now(), 1);
+            var other = new TransactRequest { Writes = [new("", Put(Flag, "on"), Increment: null)] };
+            Assert.True(
+                (
+                    await _leader.TransactAsync(new(other, next, TransactionDeadline.Of(next), request.Generation))
+                ).Committed
+            );
             throw new TimeoutException("no answer");
         };
 

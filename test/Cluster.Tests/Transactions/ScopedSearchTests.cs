@@ -1,8 +1,8 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -40,12 +40,10 @@ public sealed class ScopedSearchTests : IDisposable
         _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left]);
         _search = new(
             _ranges.Cache,
-            _ranges.Live,
-            _ranges.Health,
+            _ranges.Nodes,
             coordinators: null!,
             _ranges.Elections,
             _ranges.Clock,
-            _ranges.Grains,
             _ranges.Time
         );
     }

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -89,12 +89,10 @@ public sealed class TransactionSearchTests
     {
         using var search = new TransactionSearch(
             _ranges.Cache,
-            _ranges.Live,
-            _ranges.Health,
+            _ranges.Nodes,
             coordinators: null!,
             _ranges.Elections,
             _ranges.Clock,
-            _ranges.Grains,
             _ranges.Time
         );
         var transaction = new TransactionId(_ranges.Clock.Now(), 1);

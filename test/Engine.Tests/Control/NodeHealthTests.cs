@@ -6,6 +6,7 @@ namespace GrainDb.Engine.Tests.Control;
 public sealed class NodeHealthTests
 {
     private static readonly HashSet<string> None = [];
+    private static readonly Dictionary<string, string> NoCuts = [];
 
     private readonly NodeHealth _health = new("a", ControlOptions.Default, lostAfter: () => TimeSpan.FromSeconds(300));
 
@@ -92,7 +93,7 @@ public sealed class NodeHealthTests
             new HealthInput.Membership(
                 new Dictionary<string, string> { ["b"] = "b1" },
                 new HashSet<string> { "b" },
-                None
+                NoCuts
             )
         );
         Assert.Empty(Round());
@@ -110,7 +111,7 @@ public sealed class NodeHealthTests
 
     /// <summary>An instance begins with the name of its node.</summary>
     private void Up(double seconds, params string[] instances) =>
-        Step(new HealthInput.Membership(instances.ToDictionary(instance => instance[..1]), None, None), seconds);
+        Step(new HealthInput.Membership(instances.ToDictionary(instance => instance[..1]), None, NoCuts), seconds);
 
     private IReadOnlyList<NodePing> Round(double seconds = 0) => Step(new HealthInput.PingRound(), seconds);
 

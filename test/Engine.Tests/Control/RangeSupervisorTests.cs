@@ -124,9 +124,9 @@ public sealed class RangeSupervisorTests
     [Fact]
     public void A_leader_abandons_its_range_when_most_voters_are_in_unreachable_regions()
     {
-        Set("a", new() { IsCutOff = true });
+        Set("a", new() { CutOffRegion = "eu" });
         Assert.IsType<SupervisorEffect.ReadCatalog>(Tick(Facts));
-        Set("b", new() { IsCutOff = true });
+        Set("b", new() { CutOffRegion = "eu" });
         Assert.IsType<SupervisorEffect.StepDown>(Tick(Facts, after: 0));
     }
 

@@ -339,7 +339,7 @@ public sealed class OneRequestTransactionTests
         Assert.Equal(
             ErrorCode.InvalidRequest,
             OneRequestTransaction
-                .WhyNot(
+                .Validate(
                     new TransactRequest { Writes = [Put("a", "1"), Put("a", "2")] },
                     _node.Context with
                     {
@@ -351,7 +351,7 @@ public sealed class OneRequestTransactionTests
         Assert.Equal(
             ErrorCode.InvalidRequest,
             OneRequestTransaction
-                .WhyNot(
+                .Validate(
                     new TransactRequest { Writes = [Put("a", "1")], AsOf = new Timestamp(1) },
                     _node.Context with
                     {
@@ -363,13 +363,13 @@ public sealed class OneRequestTransactionTests
         Assert.Equal(
             ErrorCode.ValueTooLarge,
             OneRequestTransaction
-                .WhyNot(new TransactRequest { Writes = [Put("a", "123")] }, _node.Context with { MaxValueBytes = 2 })!
+                .Validate(new TransactRequest { Writes = [Put("a", "123")] }, _node.Context with { MaxValueBytes = 2 })!
                 .Code
         );
         Assert.Equal(
             ErrorCode.InvalidRequest,
             OneRequestTransaction
-                .WhyNot(
+                .Validate(
                     new TransactRequest { Reads = [new TransactRead("ordered", default, IsScan: true, null, 0)] },
                     _node.Context with
                     {
@@ -379,7 +379,7 @@ public sealed class OneRequestTransactionTests
                 .Code
         );
         Assert.Null(
-            OneRequestTransaction.WhyNot(
+            OneRequestTransaction.Validate(
                 new TransactRequest { Writes = [Put("a", "1"), Put("b", "2")] },
                 _node.Context with
                 {
@@ -409,14 +409,14 @@ public sealed class OneRequestTransactionTests
             };
         const int Most = TransactionLimits.MaxChecksOrReads;
 
-        Assert.Null(OneRequestTransaction.WhyNot(With(Most, Most), _node.Context));
+        Assert.Null(OneRequestTransaction.Validate(With(Most, Most), _node.Context));
         Assert.Equal(
             ErrorCode.TransactionTooLarge,
-            OneRequestTransaction.WhyNot(With(Most + 1, 0), _node.Context)!.Code
+            OneRequestTransaction.Validate(With(Most + 1, 0), _node.Context)!.Code
         );
         Assert.Equal(
             ErrorCode.TransactionTooLarge,
-            OneRequestTransaction.WhyNot(With(0, Most + 1), _node.Context)!.Code
+            OneRequestTransaction.Validate(With(0, Most + 1), _node.Context)!.Code
         );
     }
 
@@ -426,8 +426,8 @@ public sealed class OneRequestTransactionTests
         var write = Put("a", "1");
         var request = new TransactRequest { Writes = [write with { Keyspace = "system.inventory" }] };
 
-        Assert.Equal(ErrorCode.Forbidden, OneRequestTransaction.WhyNot(request, _node.Context)!.Code);
-        Assert.Null(OneRequestTransaction.WhyNot(request, _node.Context with { MayWriteSystem = true }));
+        Assert.Equal(ErrorCode.Forbidden, OneRequestTransaction.Validate(request, _node.Context)!.Code);
+        Assert.Null(OneRequestTransaction.Validate(request, _node.Context with { MayWriteSystem = true }));
     }
 
     private int CallsOf(TransactRequest request)

@@ -34,6 +34,7 @@ public sealed class ClientOutcomesTests : IDisposable
     {
         using var directory = new TemporaryDirectory();
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
+        var environment = ClientWrites.NewEnvironment();
         var server = Start();
         try
         {
@@ -88,7 +89,16 @@ public sealed class ClientOutcomesTests : IDisposable
         }
 
         GrainDbProcess Start() =>
-            GrainDbProcess.Start(directory.Path, "--nodes", "1", "--data", directory["data"], "--http", url);
+            GrainDbProcess.Start(
+                directory.Path,
+                environment,
+                "--nodes",
+                "1",
+                "--data",
+                directory["data"],
+                "--http",
+                url
+            );
 
         Task ReadyAsync() => server.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, Token);
     }

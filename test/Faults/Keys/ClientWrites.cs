@@ -7,7 +7,7 @@ using GrainDb.Faults.Recording;
 
 namespace GrainDb.Faults.Keys;
 
-/// <summary>The writes of the client whose effects can be read.</summary>
+/// <summary>The writes of the client that tell an outcome. The end of a lease or a lock tells none.</summary>
 /// <param name="url">A node that is up when effects are checked.</param>
 /// <param name="steady">Prepares and checks. It must outwait every outage.</param>
 /// <param name="lease">Lives as long as the test.</param>
@@ -19,6 +19,12 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
     private const string Written = "written";
     private const string Definition = """
         {"steps":[{"name":"wait","service":"inventory","action":"reserve","compensation":"release","waitFor":"go"}]}
+        """;
+
+    /// <summary>Its step stays open, forward and backward, because its service never answers.</summary>
+    private const string OpenStep = """
+        {"steps":[{"name":"open","service":"away","action":"do","compensation":"undo",
+            "retry":{"firstPause":"1m","longestPause":"1m"}}]}
         """;
 
     private static readonly (string Name, string Conflict)[] Eventual =
@@ -34,6 +40,14 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
 
     /// <summary>A grant that failed gives no id, so each call has its own ttl, in milliseconds.</summary>
     private readonly ConcurrentDictionary<string, int> _ttls = new(StringComparer.Ordinal);
+
+    /// <summary>The server's settings for <see cref="All"/>: a saga service on a port where nobody listens.</summary>
+    public static Dictionary<string, string> NewEnvironment() =>
+        new(StringComparer.Ordinal)
+        {
+            ["GrainDb__SagaServices__away__Url"] = $"http://127.0.0.1:{TestPorts.Take()}",
+            ["GrainDb__SagaServices__away__Actions__do"] = "undo",
+        };
 
     public static async Task<ClientWrites> CreateAsync(string url, GrainDbClient steady, CancellationToken token)
     {
@@ -236,6 +250,17 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
             Steers("signal a saga", (db, id) => db.Sagas.SignalAsync(id, "go", token), "signalReceived"),
             Steers("cancel a saga", (db, id) => db.Sagas.CancelAsync(id, token), "cancelRequested"),
             Steers("close a saga", (db, id) => db.Sagas.CloseAsync(id, "by hand", token), "operator"),
+            Settles(
+                "retry a step",
+                (db, id) => db.Sagas.RetryStepAsync(id, "open", "by hand", token),
+                isBackward: false
+            ),
+            Settles("skip a step", (db, id) => db.Sagas.SkipStepAsync(id, "open", "by hand", token), isBackward: false),
+            Settles(
+                "mark a step undone",
+                (db, id) => db.Sagas.MarkUndoneAsync(id, "open", "by hand", token),
+                isBackward: true
+            ),
         ];
     }
 
@@ -287,6 +312,18 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
         )
         {
             Prepare = id => steady.Sagas.StartAsync("waits", id, token),
+        };
+
+    private ClientWrite Settles(string kind, Func<GrainDbClient, string, Task> call, bool isBackward) =>
+        Steers(kind, call, "operator") with
+        {
+            Prepare = async id =>
+            {
+                await steady.Sagas.DefineAsync("open", 1, OpenStep, token);
+                await steady.Sagas.StartAsync("open", id, token);
+                if (isBackward)
+                    await steady.Sagas.CancelAsync(id, token);
+            },
         };
 
     /// <summary>The number is odd, so the server shows it in milliseconds.</summary>

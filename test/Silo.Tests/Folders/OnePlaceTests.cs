@@ -6,25 +6,18 @@ namespace GrainDb.Silo.Tests.Folders;
 /// <summary>Each decision of the control plane has one place. Change that place instead of adding another.</summary>
 public sealed class OnePlaceTests
 {
-    private static readonly string[] Folders = ["Grains", "Engine/Control", "Engine/Jobs"];
-
     private static readonly Lazy<(string Name, string Text)[]> Source = new(() =>
         [
-            .. Folders
-                .SelectMany(folder =>
-                    Directory.EnumerateFiles(
-                        Path.Combine(Repository.Root, "src", folder),
-                        "*.cs",
-                        SearchOption.AllDirectories
-                    )
-                )
+            .. Directory
+                .EnumerateFiles(Path.Combine(Repository.Root, "src"), "*.cs", SearchOption.AllDirectories)
+                .Where(file => !file.Split(Path.DirectorySeparatorChar).Contains("obj"))
                 .Select(file => (Path.GetFileNameWithoutExtension(file), File.ReadAllText(file))),
         ]
     );
 
     [Theory]
-    [InlineData(@"new RangeLeader\(", "ReplicaHost")]
-    [InlineData(@"\.LeadAsync\(", "LeaderCampaign")]
+    [InlineData(@"new RangeLeader\(", "ReplicaHost ReplicatedValue")]
+    [InlineData(@"\.LeadAsync\(", "Keyspace.Locks LeaderCampaign LocalKeyspace.Locks")] // a user's election
     [InlineData(@"\.StandAsync\b", "OrleansNodes")]
     [InlineData(@"\.WakeAsync\b", "SagaSupervisor")] // the grain of a saga
     [InlineData(@"bool CanLead\(", "HealthView")]

@@ -36,6 +36,10 @@ internal static class Messages
             RangeTransact transact => $"transact {transact.Transaction}",
             Resolution[] resolutions => $"resolve {string.Join(' ', resolutions)}",
             RangeAnswer answer => $"{answer.Result}",
+            Task { IsCompletedSuccessfully: true } answer => Describe(
+                answer.GetType().GetProperty(nameof(Task<>.Result))?.GetValue(answer)
+            ),
+            Task thrown => $"throws {thrown.Exception?.InnerException?.Message}",
             _ => $"{message}",
         };
 

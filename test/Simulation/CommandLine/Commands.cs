@@ -4,12 +4,15 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Eventual;
+using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;
 using Trace = GrainDb.Simulation.Core.Trace;
 
@@ -26,7 +29,7 @@ internal static class Commands
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
-               GrainDb.Simulation --control (--seeds N [--from S] | --seed S [--trace]) [--variant X]
+               GrainDb.Simulation (--control | --requests) (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
 
@@ -40,6 +43,7 @@ internal static class Commands
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
+          --requests    of clients on such nodes; variants: see RoutingFaults and CoordinatorFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -69,7 +73,8 @@ internal static class Commands
         ConflictPolicy? policy = null;
         var from = 1;
         var options = RunOptions.Any;
-        var (isTracing, keepsGoing, isEventual, isControl) = (false, false, false, false);
+        var (isTracing, keepsGoing, isEventual) = (false, false, false);
+        Func<int, Trace, string?>? control = null;
         string? variant = null;
         for (var i = 0; i < arguments.Length; i++)
         {
@@ -80,7 +85,8 @@ internal static class Commands
                 "--seeds" => TryNumber(next, number => seeds = number, ref i),
                 "--from" => TryNumber(next, number => from = number, ref i),
                 "--variant" => next.Length > 0 && TakeVariant(next) && i++ >= 0,
-                "--control" => isControl = true,
+                "--control" => (control = ControlRun.One) is not null,
+                "--requests" => (control = RequestRun.One) is not null,
                 "--eventual" => isEventual = true,
                 "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
                     next,
@@ -121,7 +127,8 @@ internal static class Commands
         }
 
         Type[] lists =
-            isControl ? [typeof(ControlFaults), typeof(FailoverFaults)]
+            control is not null
+                ? [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults), typeof(CoordinatorFaults)]
             : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
             :
             [
@@ -143,14 +150,20 @@ internal static class Commands
         }
 
         using var error = list is null ? null : DeliberateErrors.Make(list, variant);
-        if (isControl)
+        if (control is not null)
             return
                 (seed is null) == (seeds is null)
                 || (isTracing && seed is null)
                 || isEventual
                 || options != RunOptions.Any
                 ? Wrong(errors)
-                : ControlCommands.Execute(seed ?? from, seeds ?? 1, isTracing ? new Trace(output) : Trace.None, output);
+                : ControlCommands.Execute(
+                    control,
+                    seed ?? from,
+                    seeds ?? 1,
+                    isTracing ? new Trace(output) : Trace.None,
+                    output
+                );
         if (isEventual)
         {
             var isTiny = (list is null ? options : options.Plain()).TinyBounds;

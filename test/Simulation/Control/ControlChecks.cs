@@ -16,7 +16,7 @@ namespace GrainDb.Simulation.Control;
 /// </summary>
 internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
 {
-    private readonly Dictionary<Timestamp, CatalogSnapshot> _views = [];
+    private readonly HashSet<Timestamp> _versions = [];
     private readonly Dictionary<RangeId, string> _uses = [];
     private readonly Dictionary<RangeId, (Lsn Applied, RangeConfiguration Voters)> _committed = [];
     private readonly HashSet<(RangeId, Epoch)> _epochs = [];
@@ -27,13 +27,11 @@ internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
     /// <summary>The keys that nodes have listed as lost.</summary>
     public HashSet<string> Listed { get; } = [];
 
-    /// <summary>All nodes share the view of one version, which saves time.</summary>
-    public CatalogSnapshot Parse(Timestamp version, IEnumerable<ScanItem> rows)
+    public void OnRead(CatalogSnapshot view)
     {
-        if (_views.TryGetValue(version, out var view))
-            return view;
-        view = _views[version] = CatalogSnapshot.FromRows(rows);
-        Newest = Newest?.Version > version ? Newest : view;
+        if (!_versions.Add(view.Version))
+            return;
+        Newest = Newest?.Version > view.Version ? Newest : view;
         foreach (
             var name in view
                 .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
@@ -47,8 +45,6 @@ internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
                 $"the ranges of {name} do not cover all keys once"
             );
         }
-
-        return view;
     }
 
     public void OnWritten(MetaChange[] rows)

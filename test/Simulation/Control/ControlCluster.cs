@@ -9,9 +9,11 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
 using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Control;
@@ -44,7 +46,11 @@ internal sealed class ControlCluster
         var catalog = CatalogRange.Formed([.. Names.Select(name => new ReplicaDescriptor(name, NewId()))]);
         foreach (var (voter, region) in catalog.Replicas.Zip(regions))
         {
-            var clocks = new ClockFaults { Rate = 1 + (Profile.MaxDrift * ((2 * Random.NextDouble()) - 1)) };
+            var clocks = new ClockFaults
+            {
+                Rate = 1 + (Profile.MaxDrift * ((2 * Random.NextDouble()) - 1)),
+                WallOffset = Profile.MaxClockOffset * Random.NextDouble(),
+            };
             var machine = new ControlMachine(voter.Node, region, NewId(), clocks) { Catalog = new(null, catalog) };
             machine.Manifest[catalog.Id] = new(catalog.Id, voter.Id, new(catalog.Replicas, []));
             Start(machine);
@@ -61,8 +67,11 @@ internal sealed class ControlCluster
     public List<(RangeId Range, string Node, ElectionReason Reason)> Campaigns { get; } = [];
     public List<(RangeId Range, string From, string To, TimeSpan At)> Handovers { get; } = [];
 
-    /// <summary>Gets the node that has written.</summary>
-    public Action<string>? AfterCatalogWrite { get; set; }
+    /// <summary>The node on which each interactive transaction has begun.</summary>
+    public Dictionary<TransactionId, string> TransactionNodes { get; } = [];
+
+    /// <summary>Gets the node that begins to write.</summary>
+    public Action<string>? OnCatalogWrite { get; set; }
 
     public CatalogSnapshot Catalog => Checks.Newest;
 
@@ -104,6 +113,13 @@ internal sealed class ControlCluster
         this[name].Machine.Disk = this[name].Machine.Disk.AfterProcessKill();
     }
 
+    /// <summary>The node's disk keeps only some of what was not synced.</summary>
+    public void LosePower(string name)
+    {
+        Kill(name);
+        this[name].Machine.Disk = this[name].Machine.Disk.AfterPowerLoss(CrashOutcome.Random(Random.Next()));
+    }
+
     public void Restart(string name)
     {
         if (this[name].Process.IsAlive)
@@ -124,7 +140,7 @@ internal sealed class ControlCluster
     public void HealNetwork()
     {
         Network.Heal();
-        (Network.Faults, Network.Drops) = (LinkFaults.Good, null);
+        (Network.Faults, Network.Drops, Network.HoldsUp) = (LinkFaults.Good, null, null);
     }
 
     public void SetWrongClocks(params string[] nodes)
@@ -153,7 +169,7 @@ internal sealed class ControlCluster
                 {
                     await work(node);
                 }
-                catch (Exception exception) when (exception is GrainDbException or TimeoutException)
+                catch (Exception exception) when (exception is GrainDbException || node.Calls.IsCallFailure(exception))
                 {
                     node.Trace($"refuses: {exception.Message}");
                 }
@@ -249,7 +265,7 @@ internal sealed class ControlCluster
         ];
         Insist("the founding", async node =>
         {
-            await node.Catalog.WriteAsync(catalog, new(ConditionKind.NotExists, default), rows);
+            await node.View.TryCreateAsync(catalog, rows, CancellationToken.None);
             await node.Catalog.RefreshAsync(CancellationToken.None);
         });
     }
@@ -272,7 +288,12 @@ internal sealed class ControlCluster
 
     private void Tell(ControlNode node)
     {
-        node.Observe(new HealthInput.Membership(_members, FrozenSet<string>.Empty, FrozenSet<string>.Empty));
+        var cutOff = _nodes
+            .Values.GroupBy(other => other.Machine.Region, other => other.Name)
+            .Where(region => region.Key != node.Machine.Region && !region.Any(_members.ContainsKey))
+            .SelectMany(region => region, (region, name) => (name, region.Key))
+            .ToDictionary();
+        node.Observe(new HealthInput.Membership(_members, FrozenSet<string>.Empty, cutOff));
         node.Observe(new HealthInput.WrongClocks(_wrongClocks));
     }
 }

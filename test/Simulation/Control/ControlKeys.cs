@@ -18,6 +18,11 @@ internal sealed class ControlKeys(ControlCluster cluster)
 
     public IReadOnlyList<RangeDescriptor> Ranges => cluster.Catalog.FindKeyspace(Keyspace)!.Ranges;
 
+    public static KeyWrite Put(byte[] key) => new(key, WriteKind.Put, key, "", default, null);
+
+    public static Task<ReadResult> GetAsync(ControlNode node, byte[] key) =>
+        node.Requests.Keys.ReadAsync(Keyspace, key, default, default, Timeout, CancellationToken.None).AsTask();
+
     public byte[] NewKey(char? first = null) =>
         Encoding.UTF8.GetBytes($"{first ?? (char)('a' + cluster.Random.Next(26))}{++_count}");
 
@@ -33,7 +38,13 @@ internal sealed class ControlKeys(ControlCluster cluster)
             var key = NewKey();
             cluster.Begin(through is null ? cluster.Any(cluster.Running) : cluster[through], async node =>
             {
-                var result = await node.Requests.PutAsync(Keyspace, key, Timeout);
+                var result = await node.Requests.Keys.WriteAsync(
+                    Keyspace,
+                    Put(key),
+                    default,
+                    Timeout,
+                    CancellationToken.None
+                );
                 if (result.Failure is { } failure)
                     failures.Add(failure);
                 else
@@ -54,7 +65,7 @@ internal sealed class ControlKeys(ControlCluster cluster)
             missing.Clear();
             foreach (var key in Acknowledged.Keys.ToList())
             {
-                var read = await node.Requests.GetAsync(Keyspace, Encoding.UTF8.GetBytes(key), Timeout);
+                var read = await GetAsync(node, Encoding.UTF8.GetBytes(key));
                 if (!read.Found)
                     missing.Add(read.Failure is { } failure ? throw new GrainDbException(failure) : key);
             }

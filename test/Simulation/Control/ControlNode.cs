@@ -8,6 +8,7 @@ using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;
@@ -17,7 +18,9 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Simulation.Control;
 
-/// <summary>One process with the control plane and the jobs of a real node. It connects and ticks them.</summary>
+/// <summary>
+/// One process with the control plane, the jobs and the request path of a real node. It connects and ticks them.
+/// </summary>
 internal sealed class ControlNode
 {
     private static readonly ControlOptions Options = ControlOptions.Default;
@@ -41,9 +44,13 @@ internal sealed class ControlNode
         Time = new NodeClock(Process, machine.Clocks, random);
         Timestamps = new(Time, Profile.MaxClockOffset);
         _health = new(Name, Options, lostAfter: () => TimeSpan.MaxValue);
-        (Calls, Replicas, Catalog, Requests) = (new(cluster, this), new(cluster, this), new(cluster, this), new(this));
+        (Calls, Replicas) = (new(cluster, this, random), new(cluster, this));
         Finder = new(Calls, Replicas, Options, Time);
+        var routes = new LeaderRoutes(Calls, Replicas, Finder, Options, Time);
+        View = new(new CatalogLocation(cluster.Checks, machine), routes, Calls, Timestamps, Time, Log<RangeRouter>());
+        Catalog = new WatchedCatalog(cluster, this, View);
         (_observer, _elections) = (new(Calls, Replicas, Catalog), new(Calls, Catalog, Finder));
+        Requests = new(cluster, this, routes, _elections);
         var (supervisors, splitCatalog) = (new RangeSupervisors(Options, Time), new SplitCatalog(Catalog, Time));
         _handover = new(Calls, Replicas, _elections, supervisors, Options, Time);
         Campaign = new(Calls, Replicas, Catalog, splitCatalog, _observer, Timestamps, Options, Time);
@@ -53,7 +60,7 @@ internal sealed class ControlNode
             new MajorityCheck(Catalog, Calls, Finder, _elections, Options, Time),
             new KeyspaceReplicas(Calls, Time)
         );
-        var keyspaces = new KeyspaceJob(requests, Calls, made, Requests, majorities, Time, Log<KeyspaceJob>());
+        var keyspaces = new KeyspaceJob(requests, Calls, made, Requests.Router, majorities, Time, Log<KeyspaceJob>());
         Keyspaces = new(Calls, requests, keyspaces, made, majorities, Timestamps, Time);
         Splits = new(
             Calls,
@@ -86,8 +93,9 @@ internal sealed class ControlNode
     public HybridLogicalClock Timestamps { get; }
     public ControlCalls Calls { get; }
     public ControlReplicas Replicas { get; }
-    public ControlCatalog Catalog { get; }
-    public ControlRequests Requests { get; }
+    public CatalogCache View { get; }
+    public ICatalog Catalog { get; }
+    public RequestParts Requests { get; }
     public LeaderFinder Finder { get; }
     public LeaderCampaign Campaign { get; }
     public KeyspaceCatalog Keyspaces { get; }
@@ -137,12 +145,14 @@ internal sealed class ControlNode
 
     public void Trace(string line) => _cluster.World.Trace.Write(_cluster.World, Process, line);
 
+    public ILogger<T> Log<T>() => new TraceLog<T>(this);
+
     private void Supervise(RangeSupervisors supervisors, CopyRoom room)
     {
         var fresh = new NewReplicas(Calls, Catalog, room);
         var voters = new VoterChanges(Calls, Catalog, room, fresh, _handover, Time, Log<Supervision>());
         var readers = new ReaderChanges(Catalog, Calls, fresh, room, Log<ReaderChanges>());
-        Process.Died = readers.Dispose;
+        Process.Died += readers.Dispose;
         var supervision = new Supervision(
             Calls,
             Replicas,
@@ -232,14 +242,13 @@ internal sealed class ControlNode
         Observe(new HealthInput.PingEnded(ping, answer is not null));
     }
 
-    private TraceLog<T> Log<T>() => new(this);
-
+    /// <summary>An error with an exception is one that the product did not expect, so it ends the run.</summary>
     private sealed class TraceLog<T>(ControlNode node) : ILogger<T>
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => node.Process.World.Trace.IsOn;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error || node.Process.World.Trace.IsOn;
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -247,6 +256,11 @@ internal sealed class ControlNode
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => node.Trace(formatter(state, exception));
+        )
+        {
+            node.Trace(formatter(state, exception));
+            if (logLevel >= LogLevel.Error && exception is not null)
+                node.Process.World.Fail($"{node.Name}: {formatter(state, exception)}: {exception}");
+        }
     }
 }

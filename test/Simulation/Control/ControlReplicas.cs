@@ -4,7 +4,6 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -32,6 +31,8 @@ internal sealed class ControlReplicas(ControlCluster cluster, ControlNode node) 
     public IEnumerable<RangeId> Ranges => [.. _machine.Manifest.Keys];
 
     public IEnumerable<RangeId> OpenRanges => Ranges.Where(range => FindOpen(range) is not null);
+
+    public IEnumerable<RangeLeader> Leaders => [.. Ranges.Select(FindLeader).OfType<RangeLeader>()];
 
     public ReplicaAcceptor? FindOpen(RangeId range) => SlotOf(range).Acceptor;
 
@@ -129,7 +130,7 @@ internal sealed class ControlReplicas(ControlCluster cluster, ControlNode node) 
                 cluster.NewId(),
                 node.OnDisk,
                 node.Time,
-                NoTransactionRecovery.Instance
+                node.Requests.Reports
             )
         );
         var failure = await leader.StartAsync();

@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Transactions;
@@ -10,6 +11,7 @@ internal sealed class FailoverScenario(ControlCluster cluster)
     public static readonly string[] Regions = ["eu", "us", "us", "ap", "ap"];
 
     private const string Home = "node1";
+    private const string Outside = "node4";
 
     private readonly ControlKeys _keys = new(cluster);
 
@@ -25,6 +27,11 @@ internal sealed class FailoverScenario(ControlCluster cluster)
             }
         );
         Work(8);
+        cluster.Network.Cut(Home, "node2");
+        cluster.Network.Cut(Home, "node3");
+        Work(1);
+        cluster.Begin(cluster[Outside], BuildOnLostWriteAsync);
+        cluster.WaitUpTo(0.5);
         cluster.Lose(Home, node => cluster.Cut(node));
         Work(3);
         cluster.Wait(ControlCluster.DeclaredDeadAfter);
@@ -57,6 +64,28 @@ internal sealed class FailoverScenario(ControlCluster cluster)
         }
     }
 
+    /// <summary>Reads the newest write, which no reader has got, and tries to commit after the failover.</summary>
+    private async Task BuildOnLostWriteAsync(ControlNode node)
+    {
+        var (timeout, none) = (TimeSpan.FromSeconds(5), CancellationToken.None);
+        var transaction = node.Requests.Coordinators.Begin(IsolationLevel.Snapshot);
+        var newest = Encoding.UTF8.GetBytes(_keys.Acknowledged.MaxBy(write => write.Value).Key);
+        var read = await transaction.ReadAsync(ControlKeys.Keyspace, newest, timeout, none);
+        while (node.View.Current!.Failovers is [] && transaction.KeepAlive() is null)
+            await Task.Delay(TimeSpan.FromSeconds(1), node.Time);
+        if (node.View.Current.Failovers is not [var failover] || read.Version <= failover.UpTo)
+            return;
+        await transaction.WriteAsync(ControlKeys.Keyspace, ControlKeys.Put(_keys.NewKey()), timeout, none);
+        var commit = await node.Requests.Outcomes.CommitAsync(
+            transaction.Id,
+            apiKeyId: null,
+            idempotency: null,
+            timeout,
+            none
+        );
+        cluster.Expect(commit.Failure is not null, "a transaction commits what it has read of a lost write");
+    }
+
     /// <summary>One key in each range. The second keeps its intent for a while after the commit.</summary>
     private async Task TransactAsync(ControlNode node)
     {
@@ -80,7 +109,7 @@ internal sealed class FailoverScenario(ControlCluster cluster)
                 ReadTimestamp = id.Began,
                 Deadline = id.Began.Add(TimeSpan.FromSeconds(10)),
                 Generation = 1,
-                Writes = [ControlRequests.Put(key)],
+                Writes = [ControlKeys.Put(key)],
             };
     }
 }

@@ -12,7 +12,7 @@ internal static class JobCrashes
     public static void During(ControlCluster cluster, Action work)
     {
         var (random, left, down) = (cluster.Random, 2, 0);
-        cluster.AfterCatalogWrite = writer =>
+        cluster.OnCatalogWrite = writer =>
         {
             if (random.Next(2) == 0)
                 cluster.World.Schedule(
@@ -23,7 +23,7 @@ internal static class JobCrashes
         };
         work();
         cluster.Wait(Duration);
-        (cluster.AfterCatalogWrite, left) = (null, 0);
+        (cluster.OnCatalogWrite, left) = (null, 0);
         cluster.Until(() => down == 0, LongestAbsence);
 
         void Crash(string name)

@@ -125,7 +125,7 @@ internal sealed class JobScenarios(ControlCluster cluster)
     {
         var key = _keys.NewKey();
         var range = _keys.Ranges.First(range => range.Contains(key)).Id;
-        cluster.Insist("a read", node => node.Requests.GetAsync(ControlKeys.Keyspace, key, ControlCluster.EndsWithin));
+        cluster.Insist("a read", node => ControlKeys.GetAsync(node, key));
         if (cluster.Leading(range) is { } name && cluster[name].Replicas.FindLeader(range) is { } leader)
             cluster.Begin(cluster[name], node => node.Splits.SplitAsync(leader, key, CancellationToken.None));
     }

@@ -1,5 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Keys;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -192,6 +194,26 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
     private void Serves(string after, string? except) =>
         cluster.Expect(Commits(ServesWithin, except), $"the range does not serve within 5 s after {after}");
 
+    /// <summary>Writes as the store of leases does. Clients may not write its keyspace.</summary>
+    private ValueTask<WriteResult> RouteWriteAsync(ControlNode node, TimeSpan timeout) =>
+        node.Requests.Router.WriteAsync(
+            new(node.View.NewWriteId(), HasKey: false),
+            (view, sent) =>
+                view.FindRange(Range.Id) is { } known
+                    ? node
+                        .Requests.Router.Leader(known.Id)
+                        .WriteAsync(
+                            new([ControlKeys.Put(Key)], known.Generation)
+                            {
+                                Id = sent.Id,
+                                IsRepetition = sent.IsRepetition,
+                            }
+                        )
+                    : new(WriteResult.Failed(KeyRoute.NoKeyspace(Range.Keyspace))),
+            new(node.Time, timeout),
+            CancellationToken.None
+        );
+
     /// <summary>
     /// One request through any node. Or writes at each leader, which leaves all elections to the supervisors.
     /// </summary>
@@ -200,7 +222,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
         var (isCommitted, isRouted) = (false, cluster.Random.Next(2) == 0);
         if (isRouted)
             cluster.Begin(cluster.Any(cluster.Running.Where(node => node.Name != except)), async node =>
-                isCommitted = (await node.Requests.PutAsync(Range.Keyspace, Key, within)).Failure is null
+                isCommitted = (await RouteWriteAsync(node, within)).Failure is null
             );
         return cluster.Until(
             () =>
@@ -216,7 +238,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
         {
             if (
                 node.Replicas.FindLeader(Range.Id) is { } leader
-                && (await leader.WriteAsync(new([ControlRequests.Put(Key)], Range.Generation))).Failure is null
+                && (await leader.WriteAsync(new([ControlKeys.Put(Key)], Range.Generation))).Failure is null
             )
                 isCommitted = true;
         }

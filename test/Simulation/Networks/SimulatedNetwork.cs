@@ -32,6 +32,9 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     /// <summary>Chooses messages that are lost on any link.</summary>
     public Func<Message, bool>? Drops { get; set; }
 
+    /// <summary>Gets each message as it is sent, and adds to its delay.</summary>
+    public Func<Message, TimeSpan>? HoldsUp { get; set; }
+
     /// <summary>Attaches the process that now answers under its name.</summary>
     public void Attach(SimulatedProcess process) => _processes[process.Name] = process;
 
@@ -107,8 +110,9 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         var copies = _random.NextDouble() < Faults.RepeatShare && mayRepeat ? 2 : 1;
         if (message.From != message.To && _random.NextDouble() < Faults.LossShare)
             copies--;
+        var way = Distance(message.From, message.To) + (HoldsUp?.Invoke(message) ?? TimeSpan.Zero);
         for (var copy = 0; copy < copies; copy++)
-            world.Schedule(Delay(message.From == message.To) + Distance(message.From, message.To), owner: null, () =>
+            world.Schedule(Delay(message.From == message.To) + way, owner: null, () =>
                 Arrive(message, onlyTo, deliver)
             );
     }

@@ -1,0 +1,190 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Keys;
+
+/// <summary>
+/// One page of a scan over the ranges of a keyspace, one after the other, all at one snapshot.
+/// Under hash partitioning the ranges are walked in hash order, and the bounds of the user's keys filter.
+/// <para>
+/// Invariant: the snapshot of a linearizable first page has everything that was acknowledged before in the scan's whole
+/// interval, not only in the page. Later pages are reads of the past, and can correct nothing.
+/// </para>
+/// </summary>
+internal sealed class ScanPlan
+{
+    private readonly KeyspaceMap _map;
+    private readonly ScanQuery _query;
+    private readonly ReadConsistency _consistency;
+    private readonly CoordinatorContext _context;
+    private readonly IRangeScans _ranges;
+    private readonly KeyInterval? _filter;
+    private byte[] _start;
+    private byte[]? _end;
+
+    public ScanPlan(
+        KeyspaceMap map,
+        ScanQuery query,
+        ReadConsistency consistency,
+        CoordinatorContext context,
+        IRangeScans ranges
+    )
+    {
+        (_map, _query, _consistency, _context, _ranges) = (map, query, consistency, context, ranges);
+        (_start, _end) = ScanBounds.Of(query, map.Keyspace.Partitioning);
+        var hashed = map.Keyspace.Partitioning == KeyspacePartitioning.Hash;
+        _filter =
+            hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
+    }
+
+    public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
+    {
+        if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero)
+            return await RunAsync(Timestamp.Zero, reader: null);
+
+        // A leader knows the present of its whole range.
+        if (_consistency.Level == ReadLevel.Linearizable)
+            return _map.IndexOf(_start) == _map.LastIndexBelow(_end)
+                ? await RunAsync(Timestamp.Zero, reader: null)
+                : await ReadPresentAsync(cancellationToken);
+
+        return
+            _map.Keyspace.Regions is not null
+            && await RunAsync(_context.Clock.Now(), reader: null, mayReadEarlier: true)
+                is { Failure: not { Code: ErrorCode.SnapshotTooOld } } fromReplicas
+            ? fromReplicas
+            : await RunAsync(_context.Clock.Now(), reader: null);
+    }
+
+    /// <summary>
+    /// Reads the first page of several ranges by this node's clock, which may be behind. Where a leader has something
+    /// newer in the page that may have been acknowledged before, the page is read anew at that timestamp. Nobody checks
+    /// the rest of the interval, so a page with a cursor needs a snapshot at or above the clocks of all nodes.
+    /// </summary>
+    private async ValueTask<ScanResult> ReadPresentAsync(CancellationToken cancellationToken)
+    {
+        var began = _context.Clock.Now();
+        var reader = new TransactionReader(
+            TransactionId.None,
+            began.Add(_context.Clock.MaxOffset),
+            [new ObservedClock(_context.Node, began)]
+        );
+        var present = began;
+        var page = await RunAsync(present, reader);
+        while (page.UncertainAt > present)
+        {
+            present = page.UncertainAt;
+            page = await RunAsync(present, reader);
+        }
+
+        if (page.ResumeKey is null)
+            return page;
+        var settled = await PresentSnapshot.SettleAsync(_context, began, cancellationToken);
+        return settled <= present ? page : await RunAsync(settled, reader: null);
+    }
+
+    /// <param name="present">
+    /// At which snapshot leaders read where the request names none; zero leaves that to the one range. A replica that
+    /// does not lead names the snapshot that it can serve, and the ranges behind it are read at the same.
+    /// </param>
+    /// <param name="reader">On whose behalf, where something above the snapshot is uncertain.</param>
+    /// <param name="mayReadEarlier">
+    /// Whether a later range may name an earlier snapshot, at which the page is then read anew. Readers of one region
+    /// are never equally fresh, and their leaders are remote.
+    /// </param>
+    private async ValueTask<ScanResult> RunAsync(
+        Timestamp present,
+        TransactionReader? reader,
+        bool mayReadEarlier = false
+    )
+    {
+        var (at, staleness) = (_query.AsOf, default(TimeSpan?));
+        while (true)
+        {
+            var (page, isComplete) = await ReadAsync(present, reader, mayReadEarlier, at, staleness);
+            if (isComplete)
+                return page;
+            (at, staleness) = (page.ReadTimestamp, page.Staleness);
+        }
+    }
+
+    /// <returns>The page; or the answer of a range that has only an earlier snapshot.</returns>
+    private async ValueTask<(ScanResult Page, bool IsComplete)> ReadAsync(
+        Timestamp present,
+        TransactionReader? reader,
+        bool mayReadEarlier,
+        Timestamp at,
+        TimeSpan? staleness
+    )
+    {
+        (_start, _end) = ScanBounds.Of(_query, _map.Keyspace.Partitioning);
+        var items = new ScanRows(_map.Keyspace.Partitioning);
+        var bytes = KeyLimits.MaxScanPageBytes;
+        ScanResult? last = null;
+        while (!IsExhausted)
+        {
+            var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
+            var scan = new RangeScan(
+                _start,
+                _end,
+                at,
+                _query.Limit - items.Count,
+                _query.Reverse,
+                _query.KeysOnly,
+                bytes,
+                _filter,
+                range.Generation
+            )
+            {
+                Consistency = _consistency,
+                MayReadEarlier = mayReadEarlier,
+                Reader = reader,
+            };
+            var page = await _ranges.ScanAsync(range, scan, present);
+            if (page.Failure is not null || !page.UncertainAt.IsZero)
+                return (page, true);
+            if (mayReadEarlier && page.ReadTimestamp < at)
+                return (page, false);
+            last = page;
+            at = page.ReadTimestamp;
+            staleness = page.Staleness > staleness.GetValueOrDefault() ? page.Staleness : staleness ?? page.Staleness;
+            items.Add(page.Items);
+            foreach (var item in page.Items)
+                bytes -= item.Key.Length + item.Value.Length;
+
+            if (page.ResumeKey is not null)
+                return Result(page.ResumeKey);
+            var next = _query.Reverse ? range.Start : range.End;
+            if (next is null || next.Length == 0)
+                return Result(null);
+            if (_query.Reverse)
+                _end = next;
+            else
+                _start = next;
+            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0))
+                return Result(next);
+        }
+
+        return Result(null);
+
+        (ScanResult, bool) Result(byte[]? resume) =>
+            (
+                new()
+                {
+                    Items = items.All,
+                    ResumeKey = resume,
+                    ReadTimestamp = at,
+                    ServedBy = last?.ServedBy,
+                    Staleness = staleness,
+                },
+                true
+            );
+    }
+
+    private bool IsExhausted => _end is not null && _start.AsSpan().SequenceCompareTo(_end) >= 0;
+}

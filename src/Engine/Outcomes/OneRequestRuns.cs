@@ -1,0 +1,55 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>
+/// Runs one-request transactions. The leader evaluates one that lies in one range
+/// (<see cref="OneRangeTransaction"/>). This node coordinates any other (<see cref="OneRequestTransaction"/>).
+/// </summary>
+/// <param name="context">The node's context.</param>
+/// <param name="catalog">The node's view.</param>
+/// <param name="router">The way to the ranges.</param>
+/// <param name="onAnswered">Gets how long a transaction took, and why it did not commit.</param>
+internal sealed class OneRequestRuns(
+    CoordinatorContext context,
+    ICatalog catalog,
+    RangeRouter router,
+    Action<TimeSpan, Failure?> onAnswered
+)
+{
+    public async ValueTask<TransactResult> RunAsync(
+        TransactRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (OneRequestTransaction.Validate(request, context) is { } invalid)
+            return TransactResult.Failed(invalid);
+        var (fence, writes) = (new WriteFence(catalog), request.Writes.Count > 0);
+        if (writes && fence.Refusal is { } fenced)
+            return TransactResult.Failed(fenced);
+        var budget = context.Budget(timeout);
+
+        // A view that is older than a keyspace would not see in how many ranges the transaction lies.
+        foreach (var keyspace in TransactRoute.Keyspaces(request))
+        {
+            if ((await context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken)).Failure is { } missing)
+                return TransactResult.Failed(missing);
+        }
+
+        if (request.Idempotency is not null)
+            request = request with { StoresDetails = true };
+        var result =
+            catalog.Current is { } snapshot && TransactRoute.Find(snapshot, request) is not null
+                ? await new OneRangeTransaction(context, router, request, budget).RunAsync(cancellationToken)
+                : await new OneRequestTransaction(context, request).RunAsync(budget.Left, cancellationToken);
+        if (writes && result.Committed)
+            result = fence.Confirm(result);
+        onAnswered(budget.Elapsed, result.Failure);
+        return result;
+    }
+}

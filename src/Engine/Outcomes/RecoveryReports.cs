@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using System.Threading.Channels;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>
+/// Transactions that this node's leaders report, until <see cref="RecoveryWorkers"/> takes them up. Needs nothing
+/// itself, since the leaders, which recovery calls, need it. What finds no room is dropped: the leader reports it again
+/// while the intent is there.
+/// </summary>
+/// <param name="unreachableRegionOf">
+/// Called only after the node has started, because the catalog that it needs is read from leaders too.
+/// </param>
+/// <param name="recovery">Likewise.</param>
+internal sealed class RecoveryReports(Func<RangeId, string?> unreachableRegionOf, Func<TransactionRecovery> recovery)
+    : ITransactionRecovery
+{
+    private const int MaxWaiting = 10_000;
+
+    private static readonly TimeSpan AnchorTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<(TransactionId Transaction, bool IsCommitted), bool> _reported = new();
+    private readonly Channel<Report> _waiting = Channel.CreateBounded<Report>(MaxWaiting);
+
+    /// <summary>
+    /// What one leader found: an intent, or a commit that it decided and that is not resolved in all ranges.
+    /// </summary>
+    /// <param name="Transaction">The transaction.</param>
+    /// <param name="Participants">Every range of it, the anchor first.</param>
+    /// <param name="Deadline">Of one that is prepared.</param>
+    /// <param name="Prepared">When it was prepared.</param>
+    /// <param name="Commit">When it committed; zero for one that is prepared.</param>
+    internal readonly record struct Report(
+        TransactionId Transaction,
+        RangeId[] Participants,
+        Timestamp Deadline,
+        Timestamp Prepared,
+        Timestamp Commit
+    )
+    {
+        public (TransactionId Transaction, bool IsCommitted) Key => (Transaction, !Commit.IsZero);
+    }
+
+    public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared) =>
+        Add(new Report(transaction, participants, deadline, prepared, Timestamp.Zero));
+
+    public void Finish(Resolution resolution, RangeId[] others, RangeId anchor) =>
+        Add(
+            new Report(
+                resolution.Transaction,
+                [anchor, .. others],
+                Timestamp.Zero,
+                Timestamp.Zero,
+                resolution.CommitTimestamp
+            )
+        );
+
+    public Task<bool> IsUndecidedAsync(TransactionId transaction, RangeId[] participants, Timestamp deadline) =>
+        recovery().IsUndecidedAsync(transaction, participants, deadline, AnchorTimeout);
+
+    public string? UnreachableRegionOf(RangeId anchor) => unreachableRegionOf(anchor);
+
+    /// <summary>Waits for the next report. The caller ends it with <see cref="Done"/>.</summary>
+    public ValueTask<Report> TakeAsync(CancellationToken cancellationToken) =>
+        _waiting.Reader.ReadAsync(cancellationToken);
+
+    /// <summary>The same may be reported again.</summary>
+    public void Done(Report report) => _reported.TryRemove(report.Key, out _);
+
+    private void Add(Report report)
+    {
+        if (_reported.TryAdd(report.Key, true) && !_waiting.Writer.TryWrite(report))
+            _reported.TryRemove(report.Key, out _);
+    }
+}

@@ -1,0 +1,200 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>
+/// Decides what the client of an interactive transaction is told, on any node. A coordinator that is asked again gives
+/// the same answer. If it is lost, the ranges tell (<see cref="TransactionSearch"/>).
+/// </summary>
+internal sealed class TransactionOutcomes(
+    ICoordinators coordinators,
+    TransactionSearch search,
+    INodes nodes,
+    ICatalog catalog,
+    TimeProvider time
+)
+{
+    /// <summary>Before a coordinator that did not answer is asked again.</summary>
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
+
+    public async Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var fence = new WriteFence(catalog);
+        if (fence.Refusal is not null)
+            // An earlier request may have committed it.
+            return CommitResult.Failed(WriteFence.Doubt with { Transaction = transaction });
+        var budget = new TimeBudget(time, timeout);
+        var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
+        while (true)
+        {
+            var call = coordinators.CommitAsync(transaction, idempotency, budget, cancellationToken);
+            var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: Lost(transaction));
+            if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
+                return fence.Confirm(result);
+
+            var isLost = failure.Code == ErrorCode.TransactionNotFound;
+            var found = isLost
+                ? await search.FindLostAsync(transaction, apiKeyId, budget.Left, cancellationToken)
+                : await search.FindDecisionAsync(transaction, apiKeyId, budget.Left, cancellationToken);
+            if (found is { Status: TransactionStatus.Committed })
+                return fence.Confirm(new CommitResult { CommitTimestamp = found.CommitTimestamp });
+            if (found is { Status: TransactionStatus.Aborted })
+                return CommitResult.Failed(Over(transaction));
+            if (isLost)
+                return found is not null ? CommitResult.Failed(NodeIsGone(transaction))
+                    : search.IsForgotten(transaction) || search.MayHaveBegun(transaction)
+                        ? CommitResult.Failed(Forgotten(transaction))
+                    : result;
+
+            // Only a node that did not answer is worth waiting for in a cut. Otherwise the region of the coordinator or
+            // of the anchor is unreachable.
+            if (
+                (nodes.Health.IsAnyCutOff && !ReferenceEquals(failure, unanswered))
+                || !await budget.TryPauseAsync(RetryPause, cancellationToken)
+            )
+                return result;
+        }
+    }
+
+    public async Task<Failure?> RollbackAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var budget = new TimeBudget(time, timeout);
+        var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time");
+        while (true)
+        {
+            var call = coordinators.RollbackAsync(transaction, budget, cancellationToken);
+            var failure = await AnswerOfAsync(transaction, call, unanswered, ifSilent: Lost(transaction));
+            if (
+                failure is { Code: ErrorCode.OutcomeUnknown }
+                && !coordinators.IsCutOff(transaction)
+                && await budget.TryPauseAsync(RetryPause, cancellationToken)
+            )
+                continue;
+
+            if (failure is not { Code: ErrorCode.TransactionNotFound } || !search.MayHaveBegun(transaction))
+                return failure;
+            return await search.FindLostAsync(transaction, apiKeyId, budget.Left, cancellationToken) switch
+            {
+                { Status: TransactionStatus.Committed } => new Failure(
+                    ErrorCode.TransactionExpired,
+                    Outcome.Applied,
+                    $"transaction {transaction} is committed"
+                ),
+                { Status: TransactionStatus.Unknown } => NodeIsGone(transaction),
+                null => Forgotten(transaction),
+                _ => null,
+            };
+        }
+    }
+
+    /// <summary>Waits for a call to the coordinator that has no effect.</summary>
+    public async Task<T> ReadAsync<T>(TransactionId transaction, Task<T> call)
+        where T : IFailable<T>
+    {
+        var unanswered = Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not answer in time");
+        var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: unanswered);
+        return IsExpired(transaction, result.Failure) ? T.Failed(Over(transaction)) : result;
+    }
+
+    /// <summary>
+    /// Waits for a call that gives the coordinator a write. One without an answer has no effect if the coordinator is
+    /// lost.
+    /// </summary>
+    public async Task<T> WriteAsync<T>(
+        TransactionId transaction,
+        Task<T> call,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+        where T : IFailable<T>?
+    {
+        var unanswered = UnknownOf(
+            transaction,
+            "the transaction's node did not answer in time; the write may have been taken"
+        );
+        var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: unanswered);
+        var isOver = result?.Failure is { Code: ErrorCode.OutcomeUnknown }
+            ? await search.IsLostAsync(transaction, budget.Left, cancellationToken)
+            : IsExpired(transaction, result?.Failure);
+        return isOver ? T.Failed(Over(transaction)) : result;
+    }
+
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="call">The call to its coordinator.</param>
+    /// <param name="unanswered">
+    /// The failure if the call fails. The coordinator may have run by then, or by an earlier attempt, even if this call
+    /// was rejected.
+    /// </param>
+    /// <param name="ifSilent">The failure if the coordinator's node is silent.</param>
+    private async Task<T> AnswerOfAsync<T>(
+        TransactionId transaction,
+        Task<T> call,
+        Failure unanswered,
+        Failure ifSilent
+    )
+        where T : IFailable<T>?
+    {
+        try
+        {
+            return await call;
+        }
+        catch (CoordinatorSilentException)
+        {
+            return T.Failed(ifSilent);
+        }
+        catch (Exception exception) when (nodes.ToFailure(exception, unanswered) is { } failure)
+        {
+            if (failure.Code != ErrorCode.RegionUnreachable)
+                return T.Failed(unanswered);
+            var detail = $"transaction {transaction} runs in another region, and {failure.Detail}";
+            return T.Failed((unanswered.Outcome == Outcome.NotApplied ? failure : unanswered) with { Detail = detail });
+        }
+    }
+
+    /// <summary>An unknown but plausible id is reported as expired.</summary>
+    private bool IsExpired(TransactionId transaction, Failure? failure) =>
+        failure is { Code: ErrorCode.TransactionNotFound } && search.MayHaveBegun(transaction);
+
+    /// <summary>
+    /// A commit or a rollback gives up a transaction whose node is silent, like one whose node is gone.
+    /// </summary>
+    private static Failure Lost(TransactionId transaction) =>
+        Failure.NotApplied(ErrorCode.TransactionNotFound, $"no node that answers has transaction {transaction}");
+
+    private static Failure NodeIsGone(TransactionId transaction) =>
+        UnknownOf(transaction, "the transaction's node is gone; whether it had been committed is not known yet");
+
+    private static Failure Forgotten(TransactionId transaction) =>
+        Failure.Unknown(
+            ErrorCode.TransactionNotFound,
+            $"transaction {transaction} never existed, or its outcome is no longer stored"
+        );
+
+    private static Failure UnknownOf(TransactionId transaction, string detail) =>
+        Failure.Unknown(ErrorCode.OutcomeUnknown, detail) with
+        {
+            Transaction = transaction,
+        };
+
+    private static Failure Over(TransactionId transaction) =>
+        Failure.NotApplied(
+            ErrorCode.TransactionExpired,
+            $"transaction {transaction} is over: it expired, was rolled back, or lost its node; begin another"
+        );
+}

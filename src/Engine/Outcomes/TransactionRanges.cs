@@ -1,0 +1,180 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>
+/// The ranges as this node reaches them: routes by its view of the catalog, and tries again as every request does
+/// (<see cref="RangeRouter"/>).
+/// </summary>
+internal sealed class TransactionRanges(
+    ICatalog catalog,
+    MetaRequests requests,
+    RangeRouter router,
+    FailoverFence fence
+) : ITransactionRanges
+{
+    public async ValueTask<IKeyspaceRoutes?> FindKeyspaceAsync(
+        string keyspace,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => await requests.FindKeyspaceAsync(keyspace, timeout, cancellationToken);
+
+    public ValueTask<ReadResult> ReadAsync(
+        string keyspace,
+        RangeRead request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            snapshot => snapshot.FindActive(keyspace)?.Find(request.Key.Span),
+            range => router.Leader(range.Id).ReadAsync(request with { Generation = range.Generation }),
+            RequestKind.Read,
+            timeout,
+            cancellationToken,
+            request.Reader?.Transaction ?? default
+        );
+
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        RangeScan request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            snapshot =>
+                snapshot.FindActive(keyspace) is { } map
+                    ? map.Ranges[request.Reverse ? map.LastIndexBelow(request.End) : map.IndexOf(request.Start)]
+                    : null,
+            range => ScanAsync(range, request),
+            RequestKind.Read,
+            timeout,
+            cancellationToken,
+            request.Reader?.Transaction ?? default
+        );
+
+    public async ValueTask<Failure?> RefreshAsync(
+        RangeId range,
+        RangeRefresh request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        await RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found => router.Leader(range).RefreshAsync(request with { Generation = found.Generation }),
+            RequestKind.Read,
+            timeout,
+            cancellationToken
+        );
+
+    public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
+        RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found =>
+                router
+                    .Leader(range)
+                    .CommitAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+            RequestKind.Step,
+            timeout,
+            CancellationToken.None,
+            request.Work.Transaction,
+            isShared: request.Others.Length > 0
+        );
+
+    public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
+        RunAsync(
+            snapshot => snapshot.FindRange(range),
+            found =>
+                router
+                    .Leader(range)
+                    .PrepareAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+            RequestKind.Step,
+            timeout,
+            CancellationToken.None,
+            request.Work.Transaction,
+            isShared: true
+        );
+
+    public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
+    {
+        var decision = await RunAsync(
+            snapshot => snapshot.FindSuccessor(range),
+            successor => router.Leader(successor.Id).DecideAsync(request),
+            RequestKind.Step,
+            timeout,
+            CancellationToken.None,
+            isShared: true
+        );
+        return decision.Failure is not null && request.IsPrepared && IsGone(range)
+            ? new RangeDecision { Outcome = Timestamp.Zero }
+            : decision;
+    }
+
+    /// <summary>
+    /// Sends decisions to a range. One that is gone for good, with its keyspace, has nothing left to decide.
+    /// </summary>
+    public async ValueTask<Failure?> ResolveAsync(RangeId range, Resolution[] resolutions, TimeSpan timeout)
+    {
+        var failure = await RunAsync(
+            snapshot => snapshot.FindSuccessor(range),
+            successor => router.Leader(successor.Id).ResolveAsync(resolutions),
+            RequestKind.Step,
+            timeout,
+            CancellationToken.None,
+            isShared: true
+        );
+        return failure is not null && IsGone(range) ? null : failure;
+    }
+
+    /// <summary>
+    /// Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.
+    /// </summary>
+    private bool IsGone(RangeId range) =>
+        catalog.Current is { } snapshot
+        && range.Value < snapshot.Catalog.NextRangeId
+        && snapshot.FindSuccessor(range) is null;
+
+    private async ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request)
+    {
+        var page = await router.Leader(range.Id).ScanAsync(request with { Generation = range.Generation });
+        if (page.Failure is not null || !page.UncertainAt.IsZero || page.ResumeKey is not null)
+            return page;
+        var border = request.Reverse ? range.Start : range.End;
+        var isMore = request.Reverse
+            ? border is { Length: > 0 } && border.AsSpan().SequenceCompareTo(request.Start) > 0
+            : border is not null && (request.End is null || border.AsSpan().SequenceCompareTo(request.End) < 0);
+        return isMore ? page with { ResumeKey = border } : page;
+    }
+
+    private ValueTask<T> RunAsync<T>(
+        Func<CatalogSnapshot, RangeDescriptor?> route,
+        Func<RangeDescriptor, ValueTask<T>> ask,
+        RequestKind kind,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        TransactionId transaction = default,
+        bool isShared = false
+    )
+        where T : IFailable<T>? =>
+        timeout <= TimeSpan.Zero
+            ? new(T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left")))
+            : router.RunAsync(
+                kind,
+                snapshot =>
+                    fence.CheckTransaction(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
+                    : route(snapshot) is not { } range ? new(T.Failed(NoRange))
+                    : isShared && fence.CheckSharing(snapshot, range) is { } unsure ? new(T.Failed(unsure))
+                    : ask(range),
+                timeout,
+                cancellationToken,
+                snapshot => [route(snapshot)]
+            );
+
+    private static Failure NoRange =>
+        Failure.NotApplied(ErrorCode.RangeMoved, "this node does not see the range any more");
+}

@@ -1,7 +1,0 @@
-using GrainDb.Interfaces.Transactions;
-
-namespace GrainDb.Grains.Transactions;
-
-/// <summary>No node that answers has the transaction. A silent one may have it, and may still get the call.</summary>
-internal sealed class CoordinatorSilentException(TransactionId transaction)
-    : TimeoutException($"no node that answers has transaction {transaction}");

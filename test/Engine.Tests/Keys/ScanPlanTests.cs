@@ -1,0 +1,160 @@
+using System.Text;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Keys;
+using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Keys;
+
+/// <summary>Scans over ranges on nodes whose clocks differ by almost the largest offset.</summary>
+public sealed class ScanPlanTests
+{
+    private const int Seeds = 20;
+
+    private static readonly TimeSpan ClockSpread = TimeSpan.FromMilliseconds(124);
+    private static readonly string[] Keys = ["a", "b", "c", "k", "l", "x", "y", "z"];
+
+    [Theory]
+    [InlineData("ordered", false, true)]
+    [InlineData("ordered", true, true)]
+    [InlineData("hashed", false, true)]
+    [InlineData("ordered", false, false)]
+    public void Every_page_has_what_was_acknowledged_before_the_first(
+        string keyspace,
+        bool reverse,
+        bool hearsClocks
+    ) => Assert.DoesNotContain(Enumerable.Range(1, Seeds), seed => MissesAWrite(seed, keyspace, reverse, hearsClocks));
+
+#if DEBUG
+    [Fact]
+    public void A_snapshot_of_the_own_clock_misses_writes()
+    {
+        DeliberateError.SwitchOn(CoordinatorFaults.TrustOwnClock);
+        Assert.Contains(Enumerable.Range(1, Seeds), seed => MissesAWrite(seed, "ordered", false, hearsClocks: true));
+    }
+#endif
+
+    [Fact]
+    public void A_scan_of_one_page_asks_no_clock()
+    {
+        var cluster = Filled(seed: 1, "ordered");
+        var node = cluster.NewNode("reader");
+        var context = node.Context with { ReadClocks = () => throw new InvalidOperationException("asked") };
+
+        var page = cluster.Run(node, () => ReadAsync("ordered", Query(limit: 100), context, new Leaders(node)));
+
+        Assert.Equal((Keys.Length, null), (page.Items.Count, page.ResumeKey));
+    }
+
+    [Fact]
+    public async Task The_leader_chooses_the_snapshot_of_an_interval_in_its_range()
+    {
+        var leader = new PagingLeader();
+        var context = new ModelCluster(seed: 1).NewNode("reader").Context with
+        {
+            ReadClocks = () => throw new InvalidOperationException("asked"),
+        };
+        var query = Query(limit: 1) with { Start = "h"u8.ToArray(), End = "p"u8.ToArray() };
+
+        var page = await ReadAsync("ordered", query, context, leader);
+
+        Assert.Equal([Timestamp.Zero], leader.Presents);
+        Assert.Equal(PagingLeader.Present, page.ReadTimestamp);
+    }
+
+    private static bool MissesAWrite(int seed, string keyspace, bool reverse, bool hearsClocks)
+    {
+        var cluster = Filled(seed, keyspace);
+        var node = cluster.NewNode("reader");
+        var context = hearsClocks
+            ? node.Context
+            : node.Context with
+            {
+                ReadClocks = () => Task.FromResult<Timestamp?>(null),
+            };
+        var rows = cluster.Run(node, async () =>
+        {
+            // Until the old values are certain to every clock. The first page then has no reason to move.
+            await Task.Delay(TimeSpan.FromSeconds(1), node.Time);
+            var ranges = ModelKeyspace.Find(keyspace)!.Ranges;
+            var last = (reverse ? ranges[0] : ranges[^1]).Id;
+            foreach (var key in Keys.Where(key => cluster.RangeOf(keyspace, key).Descriptor.Id == last))
+                cluster.Put(keyspace, key, "new");
+
+            var (query, found) = (Query(limit: 1) with { Reverse = reverse }, new List<ScanItem>());
+            do
+            {
+                var page = await ReadAsync(keyspace, query, context, new Leaders(node));
+                Assert.Null(page.Failure);
+                found.AddRange(page.Items);
+                query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+            } while (query.ResumeKey is not null);
+            return found;
+        });
+
+        Assert.Equal(Keys.Length, rows.Count);
+        Assert.Contains(Keys, key => cluster.Newest(keyspace, key) == "new");
+        return rows.Exists(row =>
+            Encoding.UTF8.GetString(row.Value.Span) != cluster.Newest(keyspace, Encoding.UTF8.GetString(row.Key.Span))
+        );
+    }
+
+    private static ModelCluster Filled(int seed, string keyspace)
+    {
+        var cluster = new ModelCluster(seed, ClockSpread);
+        foreach (var key in Keys)
+            cluster.Put(keyspace, key, "old");
+        return cluster;
+    }
+
+    private static ScanQuery Query(int limit) =>
+        new(default, End: null, Timestamp.Zero, limit, Reverse: false, KeysOnly: false, ResumeKey: null);
+
+    private static Task<ScanResult> ReadAsync(
+        string keyspace,
+        ScanQuery query,
+        CoordinatorContext context,
+        IRangeScans ranges
+    )
+    {
+        var routes = ModelKeyspace.Find(keyspace)!;
+        var map = new KeyspaceMap(new(routes.Keyspace, KeyspaceState.Active), routes.Ranges);
+        return new ScanPlan(map, query, ReadConsistency.Linearizable, context, ranges)
+            .RunAsync(CancellationToken.None)
+            .AsTask();
+    }
+
+    /// <summary>The model's ranges, which need a reader also where nothing is uncertain.</summary>
+    private sealed class Leaders(ModelNode node) : IRangeScans
+    {
+        public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
+        {
+            var (start, end) = range.Cut(request.Start, request.End);
+            request = request with
+            {
+                Start = start,
+                End = end,
+                AsOf = request.AsOf.IsZero ? present : request.AsOf,
+                Reader = request.Reader ?? new(TransactionId.None, Timestamp.Zero, []),
+            };
+            return node.Reach.ScanAsync(range.Keyspace, request, TimeSpan.FromSeconds(10), CancellationToken.None);
+        }
+    }
+
+    private sealed class PagingLeader : IRangeScans
+    {
+        public static readonly Timestamp Present = new(4711);
+
+        public List<Timestamp> Presents { get; } = [];
+
+        public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
+        {
+            Presents.Add(present);
+            return new(new ScanResult { ReadTimestamp = Present, ResumeKey = "k"u8.ToArray() });
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
+using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Requests;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>The way of requests and outcomes under faults, and proof that each property notices its error.</summary>
+public sealed class RequestTests
+{
+    [Fact]
+    public void No_seed_breaks_a_promise() =>
+        Assert.Empty(
+            Enumerable
+                .Range(Effort.FirstSeed, Effort.Of(8, 200))
+                .Append(14) // all clocks jump after a commit whose answer is lost
+                .AsParallel()
+                .Select(seed => RequestRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
+                .OfType<string>()
+                .ToList()
+        );
+
+    [Theory]
+    [InlineData(nameof(RoutingFaults.AssumeAllAsked), 7, "found Aborted")]
+    [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back")]
+    [InlineData(nameof(RoutingFaults.TrustExpiry), 14, "has passed")]
+    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 1, "is there twice")]
+    [InlineData(nameof(RoutingFaults.FollowOneHalf), 1, "it has not given")]
+    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 1, "linearizability")]
+    public void An_error_breaks_its_property(string error, int seed, string property)
+    {
+        var list = error == nameof(CoordinatorFaults.TrustOwnClock) ? typeof(CoordinatorFaults) : typeof(RoutingFaults);
+        using var made = DeliberateErrors.Make(list, error);
+        SeedSearch.Notices(error, seed, each =>
+            RequestRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true
+        );
+    }
+
+    [Fact]
+    public void A_seed_says_everything() => Assert.Equal(TraceOf(1), TraceOf(1));
+
+    private static string TraceOf(int seed)
+    {
+        using var lines = new StringWriter();
+        RequestRun.One(seed, new Trace(lines));
+        return lines.ToString();
+    }
+}

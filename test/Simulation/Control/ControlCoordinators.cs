@@ -1,0 +1,100 @@
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Simulation.Control;
+
+/// <summary>
+/// Plays Orleans for interactive transactions: it holds this node's coordinators, and carries calls to those of other
+/// nodes. <see cref="ControlCluster.TransactionNodes"/> is its grain directory.
+/// </summary>
+internal sealed class ControlCoordinators(ControlCluster cluster, ControlNode node, CoordinatorContext context)
+    : ICoordinators
+{
+    private static readonly Failure Missing = Failure.NotApplied(
+        ErrorCode.TransactionNotFound,
+        "no such transaction here"
+    );
+
+    private readonly Dictionary<TransactionId, TransactionCoordinator> _here = [];
+
+    public TransactionCoordinator Begin(IsolationLevel isolation)
+    {
+        var options = new TransactionOptions(isolation, ReadOnly: false, default, TransactionLimits.MaxDuration);
+        var transaction = new TransactionCoordinator(context, context.NewId(), options);
+        cluster.TransactionNodes[transaction.Id] = node.Name;
+        return _here[transaction.Id] = transaction;
+    }
+
+    public bool IsCutOff(TransactionId transaction) => false;
+
+    public async Task<bool> IsOrphanAsync(TransactionId transaction)
+    {
+        var asked = node.Health.Up.Select(CoordinatesAsync).ToList();
+        return !(await Task.WhenAll(asked)).Contains(true);
+
+        async Task<bool> CoordinatesAsync(string name)
+        {
+            var call = node.Calls.CallAsync(name, $"do you coordinate {transaction}", there =>
+                Task.FromResult(there.Requests.Coordinators.Coordinates(transaction))
+            );
+            return await node.Calls.EndsBeforeSilenceAsync(name, call) && call.IsCompletedSuccessfully && await call;
+        }
+    }
+
+    public Task<TransactionView?> FindAsync(
+        TransactionId transaction,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        CallAsync<TransactionView?>("find", transaction, budget, ifMissing: null, (found, _) =>
+            Task.FromResult<TransactionView?>(found.View)
+        );
+
+    public Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        IdempotencyStamp? idempotency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        CallAsync("commit", transaction, budget, CommitResult.Failed(Missing), (found, left) =>
+            found.CommitAsync(idempotency, left, CancellationToken.None)
+        );
+
+    public Task<Failure?> RollbackAsync(
+        TransactionId transaction,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    ) =>
+        CallAsync<Failure?>("roll back", transaction, budget, Missing, (found, left) =>
+            found.RollbackAsync(left, CancellationToken.None)
+        );
+
+    public bool Coordinates(TransactionId transaction) =>
+        _here.ContainsKey(transaction) || context.Commits.Contains(transaction);
+
+    private async Task<T> CallAsync<T>(
+        string what,
+        TransactionId transaction,
+        TimeBudget budget,
+        T ifMissing,
+        Func<TransactionCoordinator, TimeSpan, Task<T>> ask
+    )
+    {
+        if (!cluster.TransactionNodes.TryGetValue(transaction, out var name) || !node.Health[name].IsUp)
+            return ifMissing;
+        var left = budget.LeftForCallee;
+        var call = node
+            .Calls.CallAsync(name, $"{what} {transaction}", there =>
+                there.Requests.Coordinators._here.TryGetValue(transaction, out var found)
+                    ? ask(found, left)
+                    : Task.FromResult(ifMissing)
+            )
+            .WaitAsync(budget.Left, node.Time);
+        return await node.Calls.EndsBeforeSilenceAsync(name, call)
+            ? await call
+            : throw new CoordinatorSilentException(transaction);
+    }
+}

@@ -1,0 +1,50 @@
+using GrainDb.Simulation.Clocks;
+using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Requests;
+
+/// <summary>A program outside the cluster. It never dies, and its calls share the faults of the network.</summary>
+internal sealed class ClientProcess
+{
+    /// <summary>How much longer than its timeout a call may take.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
+
+    private readonly ControlCluster _cluster;
+    private readonly SimulatedProcess _process;
+    private readonly NodeClock _time;
+
+    public ClientProcess(ControlCluster cluster, string name)
+    {
+        (_cluster, Random) = (cluster, cluster.World.NewRandom(name));
+        _process = new(cluster.World, name, Random);
+        _time = new(_process, new(), Random);
+        cluster.Network.Attach(_process);
+    }
+
+    public string Name => _process.Name;
+
+    public Random Random { get; }
+
+    /// <summary>A node that runs, as a load balancer would choose it. It may be paused or cut off.</summary>
+    public string AnyNode() => Any([.. _cluster.Running.Select(node => node.Name).DefaultIfEmpty(_cluster.Names[0])]);
+
+    public T Any<T>(T[] items) => items[Random.Next(items.Length)];
+
+    public void Start(Func<Task> work) => _process.Start(work);
+
+    public Task PauseUpToAsync(double seconds) =>
+        Task.Delay(TimeSpan.FromSeconds(seconds * Random.NextDouble()), _time);
+
+    /// <summary>Returns null if no answer comes in time.</summary>
+    public Task<T?> CallAsync<T>(string node, string what, TimeSpan timeout, Func<ControlNode, ValueTask<T>> handle)
+        where T : class =>
+        _cluster.Network.CallAsync(
+            _process,
+            node,
+            what,
+            () => handle(_cluster[node]),
+            timeout + Margin,
+            mayRepeat: false
+        );
+}

@@ -1,0 +1,214 @@
+using GrainDb.Engine.Transactions;
+using GrainDb.Histories;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using static GrainDb.Simulation.Requests.RequestHistory;
+
+namespace GrainDb.Simulation.Requests;
+
+/// <summary>
+/// Sends one request after the other, each to any node, and notes the answers. It repeats nothing and decides nothing:
+/// that is the work of the nodes.
+/// </summary>
+internal sealed class RequestClient(ClientProcess process, RequestHistory history)
+{
+    private const int PageRows = 3;
+
+    private static readonly CancellationToken None = CancellationToken.None;
+    private static readonly string Data = Keyspace.Name;
+
+    private readonly Dictionary<string, SeenState> _seen = [];
+    private bool _stops;
+
+    public bool HasEnded { get; private set; }
+
+    public void Start() =>
+        process.Start(async () =>
+        {
+            Func<TimeSpan, Task>[] requests =
+            [
+                PutAsync,
+                PutAsync,
+                GetAsync,
+                ScanAsync,
+                TransactAsync,
+                TransactAsync,
+                InteractAsync,
+            ];
+            while (!_stops)
+            {
+                await process.Any(requests)(TimeSpan.FromSeconds(process.Any([0.3, 1, 4])));
+                await process.PauseUpToAsync(0.1);
+            }
+
+            HasEnded = true;
+        });
+
+    public void Stop() => _stops = true;
+
+    private async Task PutAsync(TimeSpan timeout)
+    {
+        var write = history.Write(process.Name, SomePuts(most: 1));
+        var result = await process.CallAsync(process.AnyNode(), $"put {write}", timeout, node =>
+            node.Requests.Keys.WriteAsync(Data, write.ToPut(), default, timeout, None)
+        );
+        if (result is not null)
+            history.Answer(write, result.Failure, result.Version);
+    }
+
+    private async Task GetAsync(TimeSpan timeout)
+    {
+        var (key, invoked, isStale) = (process.Any(Keys), history.Now, process.Random.Next(4) == 0);
+        var level = new ReadConsistency { Level = isStale ? ReadLevel.Eventual : ReadLevel.Linearizable };
+        var read = await process.CallAsync(process.AnyNode(), $"get {key}", timeout, node =>
+            node.Requests.Keys.ReadAsync(Data, Bytes(key), default, level, timeout, None)
+        );
+        if (read is { Failure: null })
+            history.Read(process.Name, key, invoked, _seen[key] = Seen(read), read.ReadTimestamp, isStale);
+    }
+
+    /// <summary>Scans all keys, in one page or in several, each through another node.</summary>
+    private async Task ScanAsync(TimeSpan timeout)
+    {
+        var (invoked, rows) = (history.Now, new Dictionary<string, SeenState>());
+        var limit = process.Any([PageRows, PageRows, Keys.Length + 1]);
+        var query = new ScanQuery(default, null, default, limit, process.Random.Next(2) == 0, KeysOnly: false, null);
+        do
+        {
+            var asked = query;
+            var page = await process.CallAsync(process.AnyNode(), "scan", timeout, node =>
+                node.Requests.Keys.ScanAsync(Data, asked, ReadConsistency.Linearizable, timeout, None)
+            );
+            if (page is not { Failure: null })
+                return;
+            foreach (var row in page.Items)
+                rows.Add(Text(row.Key), new(Text(row.Value), row.Version));
+            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+        } while (query.ResumeKey is not null);
+
+        foreach (var key in Keys)
+            history.Read(
+                process.Name,
+                key,
+                invoked,
+                _seen[key] = rows.GetValueOrDefault(key),
+                query.AsOf,
+                isStale: false
+            );
+    }
+
+    private async Task TransactAsync(TimeSpan timeout)
+    {
+        var write = history.Write(process.Name, SomePuts(most: 3));
+        var result = await process.CallAsync(process.AnyNode(), $"transact {write}", timeout, node =>
+            node.Requests.OneRequest.RunAsync(write.ToRequest(), timeout, None)
+        );
+        if (result is null)
+            return;
+        if (result.Committed)
+            write.Transaction = result.Transaction;
+        history.Answer(write, result.Failure, result.Committed ? result.CommitTimestamp : Timestamp.Zero);
+        await FindOutAsync(write, timeout);
+    }
+
+    /// <summary>
+    /// Reads some keys at one node, and replaces the first of them. Any node gets the commit, and sometimes another one
+    /// gets a rollback meanwhile.
+    /// </summary>
+    private async Task InteractAsync(TimeSpan timeout)
+    {
+        var (home, invoked) = (process.AnyNode(), history.Now);
+        var isolation = process.Any([IsolationLevel.Serializable, IsolationLevel.Snapshot]);
+        var transaction = await process.CallAsync<TransactionCoordinator>(home, "begin", timeout, node =>
+            new(node.Requests.Coordinators.Begin(isolation))
+        );
+        var seen = new List<(string Key, SeenState State)>();
+        foreach (var key in SomeKeys(most: 3))
+        {
+            var read = await UseAsync(coordinator => coordinator.ReadAsync(Data, Bytes(key), timeout, None));
+            if (read is not { Failure: null })
+                return;
+            history.Read(process.Name, key, invoked, Seen(read), read.ReadTimestamp, isStale: false);
+            seen.Add((key, Seen(read)));
+        }
+
+        var replaced = process.Random.Next(1, seen.Count + 1);
+        var write = history.Write(process.Name, seen.Take(replaced).Select(each => (each.Key, StillAt(each.State))));
+        write.Transaction = transaction!.Id;
+        foreach (var put in write.KeyWrites)
+        {
+            var taken = await UseAsync(async coordinator => new Refusal(
+                await coordinator.WriteAsync(Data, put, timeout, None)
+            ));
+            if (taken is not { Failure: null })
+                return;
+        }
+
+        await process.PauseUpToAsync(process.Any([0, 0, 0.5]));
+        await Task.WhenAll(
+            CommitAsync(write, timeout),
+            process.Random.Next(4) == 0 ? RollBackAsync(write, timeout) : Task.CompletedTask
+        );
+        await FindOutAsync(write, timeout);
+        if (isolation == IsolationLevel.Serializable && write.Told is [{ Commit: { IsZero: false } commit }, ..])
+            seen[replaced..]
+                .ForEach(each => history.Read(process.Name, each.Key, invoked, each.State, commit, isStale: true));
+
+        Task<T?> UseAsync<T>(Func<TransactionCoordinator, ValueTask<T>> use)
+            where T : class =>
+            transaction is null
+                ? Task.FromResult<T?>(null)
+                : process.CallAsync(home, $"use {transaction.Id}", timeout, async node =>
+                    (node.Requests.Coordinators.Coordinates(transaction.Id) ? await use(transaction) : null)!
+                );
+    }
+
+    private async Task CommitAsync(AtomicWrite write, TimeSpan timeout)
+    {
+        var result = await process.CallAsync<CommitResult>(process.AnyNode(), $"commit {write}", timeout, node =>
+            new(node.Requests.Outcomes.CommitAsync(write.Transaction, apiKeyId: null, idempotency: null, timeout, None))
+        );
+        if (result is not null)
+            history.Answer(write, result.Failure, result.CommitTimestamp);
+    }
+
+    private async Task RollBackAsync(AtomicWrite write, TimeSpan timeout)
+    {
+        await process.PauseUpToAsync(0.005);
+        var result = await process.CallAsync(
+            process.AnyNode(),
+            $"roll back {write}",
+            timeout,
+            async node => new Refusal(
+                await node.Requests.Outcomes.RollbackAsync(write.Transaction, apiKeyId: null, timeout, None)
+            )
+        );
+        if (result is { Failure: null })
+            history.Tell(write, Timestamp.Zero, "rolled back");
+    }
+
+    /// <summary>
+    /// Asks any node for a transaction if nobody has told its outcome, and sometimes if somebody has.
+    /// </summary>
+    private async Task FindOutAsync(AtomicWrite write, TimeSpan timeout)
+    {
+        if (write.Transaction.IsNone || (write.Told.Count > 0 && process.Random.Next(8) != 0))
+            return;
+        var found = await process.CallAsync(process.AnyNode(), $"find {write}", timeout, async node =>
+            (await node.Requests.Search.FindAsync(write.Transaction, apiKeyId: null, timeout, None))!
+        );
+        history.Found(write, found);
+    }
+
+    private List<string> SomeKeys(int most) =>
+        [.. Keys.OrderBy(_ => process.Random.Next()).Take(process.Random.Next(1, most + 1))];
+
+    /// <summary>A quarter of them depends on what this client has last seen of the key.</summary>
+    private List<(string, WriteCondition)> SomePuts(int most) =>
+        SomeKeys(most)
+            .ConvertAll(key => (key, process.Random.Next(4) == 0 ? StillAt(_seen.GetValueOrDefault(key)) : default));
+
+    /// <summary>An answer that is null after a success, and so needs a wrapper.</summary>
+    private sealed record Refusal(Failure? Failure);
+}
