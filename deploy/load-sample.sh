@@ -6,7 +6,8 @@
 #
 # Takes the files from /usr/share/iso-codes when the package is installed; else installs it (as root), or downloads and
 # unpacks it below artifacts/. ISO_CODES_DIR names a directory that holds them already. Running it again changes nothing
-# but versions. Exit codes: 0 loaded and counted again by scans; 1 not; 2 wrong use; 3 the data set cannot be had here.
+# but versions. Exit codes: 0 loaded and counted again; 1 not; 2 wrong use; 3 the data set cannot be had here.
+# GRAINDB_BINARY: use this graindb instead of building one.
 # For Linux. Without apt-get, install iso-codes yourself first.
 set -euo pipefail
 
@@ -21,7 +22,7 @@ fail() { printf 'load-sample: %s\n' "$2" >&2; exit "$1"; }
 
 [ $# -le 1 ] || fail 2 "usage: $0 [ENDPOINT]"
 command -v curl >/dev/null || fail 2 "needs curl"
-command -v dotnet >/dev/null || fail 2 "needs the .NET SDK"
+command -v python3 >/dev/null || fail 2 "needs python3"
 
 # ---- the data set
 
@@ -83,20 +84,27 @@ esac
 
 # ---- the records
 
-tool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool.dll
-if [ ! -f "$tool" ]; then
-    dotnet build -c Release "$repository/test/Tools/LoadTool" --nologo -v quiet ||
-        fail 1 "test/Tools/LoadTool does not build"
+graindb=${GRAINDB_BINARY:-$repository/src/Silo/bin/Debug/net10.0/graindb}
+if [ -z "${GRAINDB_BINARY:-}" ] && [ ! -x "$graindb" ]; then
+    dotnet build "$repository/src/Silo" --nologo -v quiet || fail 1 "src/Silo does not build"
 fi
+
+json_lines() { # file array
+    python3 -X utf8 -c 'import json, sys
+for record in json.load(open(sys.argv[1]))[sys.argv[2]]:
+    print(json.dumps(record, ensure_ascii=False, separators=(",", ":")))' "$@"
+}
 
 total=0
 import() { # file array field prefix
-    local output
-    output=$(dotnet "$tool" import --endpoints "$endpoint" --keyspace "$keyspace" \
-        --file "$files/$1" --array-path "$2" --key-from "$3" --prefix "$4") || fail 1 "import of $1 failed"
-    say "$output"
-    [[ $output =~ imported\ ([0-9]+)\ records ]] || fail 1 "import of $1 did not say how much it imported"
-    total=$((total + BASH_REMATCH[1]))
+    local records found
+    json_lines "$files/$1" "$2" >"$body" || fail 1 "$1 has no array $2"
+    records=$(wc -l <"$body")
+    "$graindb" import "$body" --endpoint "$endpoint" -k "$keyspace" --format jsonl --key-from "$3" --add-prefix "$4" ||
+        fail 1 "import of $1 failed"
+    found=$("$graindb" count "$4" --endpoint "$endpoint" -k "$keyspace") || fail 1 "the count of $4 failed"
+    [ "$found" -ge "$records" ] || fail 1 "$1 has $records records, and $4 only $found"
+    total=$((total + records))
 }
 
 import iso_639-3.json 639-3 alpha_3 languages/
@@ -106,4 +114,4 @@ import iso_4217.json 4217 alpha_3 currencies/
 import iso_15924.json 15924 alpha_4 scripts/
 
 [ "$total" -ge "$min_records" ] || fail 1 "only $total records, expected at least $min_records"
-say "loaded $total records into $keyspace, all found again by scans"
+say "loaded $total records into $keyspace, and counted them again"

@@ -35,15 +35,6 @@ internal sealed class BatchRequest : IDisposable
         End();
     }
 
-    /// <summary>Adds a put of JSON.</summary>
-    public void Put(string key, JsonElement value)
-    {
-        Begin(key);
-        _writer.WritePropertyName("json");
-        value.WriteTo(_writer);
-        End();
-    }
-
     /// <summary>The whole request. Nothing can be added after it.</summary>
     public byte[] ToRequest()
     {
