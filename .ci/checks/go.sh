@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/cache.sh
-cd deploy/compare/client
+cd test/Measure/compare/client
 
 # Debian's sources of etcd's client. Installed, they would bring 140 packages, systemd among them; here they are only
 # unpacked.

@@ -24,7 +24,7 @@ if (args is ["lock-figures", var endpoints])
     return 0;
 }
 
-// deploy/compare-peers.sh runs this.
+// test/Measure/compare-peers.sh runs this.
 if (args is ["peer-loads", var keys])
 {
     await PeerLoads.RunAsync(int.Parse(keys), Console.In, Console.Out);

@@ -1,4 +1,4 @@
-// An Orleans application for the fault tests of the providers and for deploy/compare-providers.sh.
+// An Orleans application for the fault tests of the providers and for test/Measure/compare-providers.sh.
 using System.Net;
 using GrainDb.OrleansApp;
 using GrainDb.Providers;

@@ -2,7 +2,7 @@
 # What TLS and API keys cost: puts and gets of 64 clients, on a closed and on an open cluster of three processes, in
 # turn.
 #
-#   BINARY=src/Silo/bin/Debug/net10.0/graindb deploy/measure-tls.sh
+#   BINARY=src/Silo/bin/Debug/net10.0/graindb test/Measure/measure-tls.sh
 #
 # The closed cluster has its own membership, TLS between nodes, HTTPS and keys. The open one has a directory for its
 # membership, and none of that. Clients ask the first node, which leads a third of the keys. Prints medians of ROUNDS
@@ -11,9 +11,9 @@
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 base=${BASE_PORT:-28600}
-export LUA=$repository/deploy/compare KEYS=1000
+export LUA=$repository/test/Measure/compare KEYS=1000
 
 if [ $# != 0 ] || [ -z "${BINARY:-}" ]; then
     sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # What many ranges cost: one node with 2 000 ranges of 1 MB, of which 20 are in use.
 #
-#   deploy/measure-ranges.sh
+#   test/Measure/measure-ranges.sh
 #
 # The node has a heap of 1 GiB, so a budget of 464 MiB. Prints its largest memory while it is filled, and after a
 # restart the time until it is ready, the first read of cold ranges, and memory and processor time while nobody asks
 # anything. RANGES (2000), BASE_PORT (28400).
-# BINARY: see local-cluster.sh.
+# BINARY: see deploy/local-cluster.sh.
 # Exit codes: 0 done, 1 a request failed, 2 wrong use.
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ranges=${RANGES:-2000}
 base=${BASE_PORT:-28400}
 active=20

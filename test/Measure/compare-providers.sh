@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # WriteStateAsync and ReadStateAsync of one grain class on GrainDb, on PostgreSQL and on Redis, in turn in one run.
 #
-#   dotnet build -c Release && deploy/compare-providers.sh ORLEANS/src/AdoNet
+#   dotnet build -c Release && test/Measure/compare-providers.sh ORLEANS/src/AdoNet
 #
 # The argument is the folder with Orleans' SQL files, which its package lacks. Each database has three processes, and
 # one silo with 64 callers and 10 048 grains. The side `own` is three silos that hold the nodes and share the callers.
@@ -9,7 +9,7 @@
 # (20) seconds. SIZES (256 16384), SIDES (postgres graindb own redis), BASE_PORT (28800), CONFIGURATION (Release).
 # The Redis provider waits for no replica. Only `own` has TLS between its nodes.
 #
-#   EVENTS='10 100000' deploy/compare-providers.sh ORLEANS/src/AdoNet
+#   EVENTS='10 100000' test/Measure/compare-providers.sh ORLEANS/src/AdoNet
 #
 # measures instead how fast one caller appends to a JournaledGrain that has so many events. PostgreSQL and Redis have
 # Orleans' LogStorage. The defaults are then 3 rounds of 2 seconds after 4, and no side `redis`.
@@ -22,14 +22,14 @@ if [ $# != 1 ] || [ ! -d "$1" ]; then
     sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
     exit 2
 fi
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 graindb=$repository/src/Silo/bin/${CONFIGURATION:-Release}/net10.0/graindb
 app=$repository/test/Tools/OrleansApp/bin/${CONFIGURATION:-Release}/net10.0/GrainDb.OrleansApp
 base=${BASE_PORT:-28800}
 [ -z "${EVENTS:-}" ] || : "${SIDES:=postgres graindb own}" "${ROUNDS:=3}" "${SECS:=2}" "${WARM:=4}"
 read -ra sides <<<"${SIDES:-postgres graindb own redis}"
-# shellcheck source=deploy/compare/peers.sh
-. "$repository/deploy/compare/peers.sh"
+# shellcheck source=test/Measure/compare/peers.sh
+. "$repository/test/Measure/compare/peers.sh"
 
 declare -A silos
 port=$((base + 20))

@@ -2,7 +2,7 @@
 # Whether a change costs speed: puts, gets, scans and transfers of 64 clients, on a cluster of each of two builds, in
 # turn.
 #
-#   deploy/compare-builds.sh /tmp/before/src/Silo/bin/Release/net10.0/graindb src/Silo/bin/Release/net10.0/graindb
+#   test/Measure/compare-builds.sh /tmp/before/src/Silo/bin/Release/net10.0/graindb src/Silo/bin/Release/net10.0/graindb
 #
 # Each cluster has three processes, and clients ask all of them. Prints medians of ROUNDS (5) rounds of SECS (4)
 # seconds, after WARM (15) seconds, and the slowest and the fastest round. WORKS names the workloads. BASE_PORT (28700).
@@ -12,7 +12,7 @@
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 loadtool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool
 base=${BASE_PORT:-28700}
 keys=${KEYS:-20000}

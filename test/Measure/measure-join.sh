@@ -2,16 +2,16 @@
 # What it costs to add a node to a million keys: three processes on this host get a fourth, while clients write at a
 # fixed rate.
 #
-#   deploy/measure-join.sh
+#   test/Measure/measure-join.sh
 #
 # Prints the p99 of puts before and during the join, how long it took from the start of the process until the last range
 # had moved, and what was copied. Needs jq. KEYS (1000000), RANGES (16), RATE (1000 puts per second), BASE_PORT (28300).
-# BINARY: see local-cluster.sh.
+# BINARY: see deploy/local-cluster.sh.
 # Exit codes: 0 done, 1 the node did not get its share, 2 wrong use.
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 keys=${KEYS:-1000000}
 ranges=${RANGES:-16}
 rate=${RATE:-1000}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Ten times more data than memory, beside the same program with all in memory and beside PostgreSQL.
 #
-#   dotnet build -c Release && deploy/compare-memory.sh
+#   dotnet build -c Release && test/Measure/compare-memory.sh
 #
 # Each side has three processes and KEYS (1200000) values of 256 random characters. MEGABYTES (32) is the memory budget
 # of the side `disk`, and shared_buffers of PostgreSQL. Gets are medians of ROUNDS (5) rounds of SECS (3) seconds, in
@@ -11,19 +11,19 @@
 set -euo pipefail
 shopt -s inherit_errexit
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 loadtool=$repository/test/Tools/LoadTool/$built/loadtool
 : "${BASE_PORT:=28100}" "${KEYS:=1200000}" "${MEGABYTES:=32}"
 all_keys=100000000 # so many that nearly every put is of a new one
 declare -A port=([disk]=$BASE_PORT [memory]=$((BASE_PORT + 6))) budget=([disk]=$MEGABYTES [memory]=4096)
-# shellcheck source=deploy/compare/peers.sh
-. "$repository/deploy/compare/peers.sh"
+# shellcheck source=test/Measure/compare/peers.sh
+. "$repository/test/Measure/compare/peers.sh"
 
 load() { # side work keys seconds: prints operations a second, and the p99
     if [ "$1" = postgres ]; then
         pgbench -n -h 127.0.0.1 -p "$postgres_port" -U postgres -M prepared -c 64 -T "$4" -D keys="$3" \
-            -f "$repository/deploy/compare/$2.sql" postgres | awk '/^tps/ { printf "%d -\n", $3 }'
+            -f "$repository/test/Measure/compare/$2.sql" postgres | awk '/^tps/ { printf "%d -\n", $3 }'
     else
         "$loadtool" run --endpoints "$(urls "${port[$1]}")" --workload "$2" --keys "$3" --warmup 1s --duration "$4s" \
             --seed $RANDOM >"$scratch/report"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # GrainDb beside PostgreSQL, Redis and etcd: three processes each on loopback, in turn in one run.
 #
-#   dotnet build -c Release && deploy/compare-peers.sh [CASE...]
+#   dotnet build -c Release && test/Measure/compare-peers.sh [CASE...]
 #
 # With plain load generators, 64 connections, at the leader:     get scan put transfer
 # With .NET clients that know all endpoints, and so many tasks:  get:64 get:512 put:64 put:512
@@ -19,7 +19,7 @@
 set -euo pipefail
 shopt -s inherit_errexit
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28000}
 export KEYS=${KEYS:-20000}
@@ -31,10 +31,10 @@ for each in "${cases[@]}"; do
     sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2
     exit 2
 done
-# shellcheck source=deploy/compare/peers.sh
-. "$repository/deploy/compare/peers.sh"
-# shellcheck source=deploy/compare/loads.sh
-. "$repository/deploy/compare/loads.sh"
+# shellcheck source=test/Measure/compare/peers.sh
+. "$repository/test/Measure/compare/peers.sh"
+# shellcheck source=test/Measure/compare/loads.sh
+. "$repository/test/Measure/compare/loads.sh"
 
 for side in "${sides[@]}"; do prepare "$side"; done
 echo "$(nproc) cores, $KEYS keys, medians of ${ROUNDS:=5} rounds of ${SECS:=4} s"

@@ -22,7 +22,7 @@ can_run() { # side case
 
 prepare() { # side
     if [[ $1 =~ etcd|redis && ! -e $scratch/client ]]; then
-        GO111MODULE=off GOPATH=/usr/share/gocode env -C "$repository/deploy/compare/client" \
+        GO111MODULE=off GOPATH=/usr/share/gocode env -C "$repository/test/Measure/compare/client" \
             go build -o "$scratch/client"
     fi
     case $1 in
@@ -91,7 +91,7 @@ load_loadtool() { # urls work seconds options...
 }
 
 load_wrk() { # side work connections seconds
-    WORK=$2 wrk -t1 -c"$3" -d"$4s" --timeout 10s -s "$repository/deploy/compare/graindb.lua" \
+    WORK=$2 wrk -t1 -c"$3" -d"$4s" --timeout 10s -s "$repository/test/Measure/compare/graindb.lua" \
         "$(leader "$1" default)" | grep '^rate='
 }
 
@@ -104,7 +104,8 @@ load() { # side case seconds
         */*:*) load_dotnet "$1" "${2%:*}" "${2#*:}" "$3" ;;
         postgres/*)
             PGOPTIONS='-c enable_seqscan=off -c enable_bitmapscan=off' pgbench -n -h 127.0.0.1 -p "$postgres_port" \
-                -U postgres -M prepared -c 64 -T "$3" -D keys="$keys" -f "$repository/deploy/compare/$2.sql" postgres |
+                -U postgres -M prepared -c 64 -T "$3" -D keys="$keys" \
+                -f "$repository/test/Measure/compare/$2.sql" postgres |
                 awk '/^number of failed/ { failed = $5 } /^tps/ { print "rate=" $3, "p50=- p99=- errors=" failed }'
             ;;
         redis/*)

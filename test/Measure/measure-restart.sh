@@ -2,7 +2,7 @@
 # How long nodes that were killed at once take until they serve again, with a million keys. Three processes on this
 # host, three replicas, a keyspace cut into RANGES ranges.
 #
-#   deploy/measure-restart.sh            fill, then ROUNDS times: kill -9 the nodes of KILL ("1 2 3": all), start them
+#   test/Measure/measure-restart.sh      fill, then ROUNDS times: kill -9 the nodes of KILL ("1 2 3": all), start them
 #                                        at once, wait, check
 #
 # Prints per round, in seconds from the moment when the processes are started:
@@ -13,12 +13,12 @@
 # and then checks that all keys are there. ROUNDS (5), KEYS (1000000), RANGES (4), BASE_PORT (28200).
 # Before each kill keys are overwritten at random for WRITE_SECONDS (3), so that every range has log to replay.
 # DATA names a directory that is kept, and used again without filling it when it holds a cluster. BINARY: see
-# local-cluster.sh.
+# deploy/local-cluster.sh.
 # Exit codes: 0 done, 1 a node did not come back or a key is missing, 2 wrong use.
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 rounds=${ROUNDS:-5}
 keys=${KEYS:-1000000}
 ranges=${RANGES:-4}

@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
 # Whether memory and the time of a start grow with the data: one node for each size, in GB of random characters.
 #
-#   dotnet build -c Release && deploy/measure-growth.sh 1 10
+#   dotnet build -c Release && test/Measure/measure-growth.sh 1 10
 #
 # It fills each node with values of 1 KiB, and ends it with kill -9. Then it starts them in turn, ROUNDS (3) times, with
 # their files out of the page cache. MEGABYTES (128) is the memory budget. BASE_PORT (28900), CONFIGURATION (Release).
 # For Linux.
 set -euo pipefail
 
-repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 url=http://127.0.0.1:${BASE_PORT:-28900}
-# shellcheck source=deploy/compare/peers.sh
-. "$repository/deploy/compare/peers.sh"
+# shellcheck source=test/Measure/compare/peers.sh
+. "$repository/test/Measure/compare/peers.sh"
 
 start_node() { # size
     GrainDb__MemoryMegabytes=${MEGABYTES:-128} \
