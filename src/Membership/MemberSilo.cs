@@ -1,6 +1,6 @@
 using System.Net.Security;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Ring;

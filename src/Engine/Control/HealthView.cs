@@ -3,7 +3,10 @@ using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Control;
 
-/// <summary>What one node thinks of all nodes. Immutable. It is a hint, so no safety rule may depend on it.</summary>
+/// <summary>
+/// What one node thinks of all nodes. Immutable. Which nodes are up or cut off comes from the membership. All else is a
+/// hint, so no safety rule may depend on it.
+/// </summary>
 internal sealed class HealthView(ImmutableDictionary<string, NodeVerdict> nodes)
 {
     public ImmutableDictionary<string, NodeVerdict> Nodes { get; } = nodes;

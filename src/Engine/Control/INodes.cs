@@ -22,6 +22,9 @@ internal interface INodes
     /// <summary>This node's region.</summary>
     string Region { get; }
 
+    /// <summary>
+    /// Never older than this node's membership: a snapshot needs the clocks of all nodes that are up.
+    /// </summary>
     HealthView Health { get; }
 
     /// <summary>Any thread may use it.</summary>

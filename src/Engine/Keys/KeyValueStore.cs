@@ -77,18 +77,21 @@ internal sealed class KeyValueStore(
         )
             await requests.TryRefreshAsync(budget.Left / 2, cancellationToken);
 
-        // The only replica has no successor that could be asked, so its range need not remember an id.
-        var isOnlyHere = first.Range is { Replicas.Length: 1 } only && host.FindLeader(only.Id) is not null;
+        // The only replica has no successor that could be asked, so its range need not remember an id. If it
+        // refuses, the range may be getting more replicas, and the write takes the id after all.
+        var id = catalog.NewWriteId();
+        var isOnlyHere =
+            options.Level != WriteLevel.Regions
+            && first.Range is { Replicas.Length: 1 } only
+            && host.FindLeader(only.Id) is not null;
         var createdAt = first.Keyspace?.CreatedAt;
         var result = await router.WriteAsync(
-            new WriteAttempts(
-                isOnlyHere ? WriteId.None : catalog.NewWriteId(),
-                HasKey: options.Idempotency is not null
-            ),
+            new WriteAttempts(isOnlyHere ? WriteId.None : id, HasKey: options.Idempotency is not null),
             AttemptAsync,
             budget,
             cancellationToken,
-            snapshot => [KeyRoute.Find(snapshot, keyspace, write.Key).Range]
+            snapshot => [KeyRoute.Find(snapshot, keyspace, write.Key).Range],
+            spareId: isOnlyHere ? id : WriteId.None
         );
 
         // A scan that begins here afterwards must begin above this commit. One from a clock that is too far ahead is

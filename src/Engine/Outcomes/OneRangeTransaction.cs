@@ -36,6 +36,12 @@ internal sealed class OneRangeTransaction(
     /// <summary>The range that got the last attempt without an answer.</summary>
     private RangeId _doubted;
 
+    /// <summary>When the keyspace of that range was created.</summary>
+    private Timestamp _doubtedKeyspace;
+
+    /// <summary>The commit of an attempt without an answer, once the range has told of it.</summary>
+    private Timestamp _commit;
+
     /// <summary>Set with <see cref="State.Answered"/>.</summary>
     private TransactResult? _answer;
 
@@ -84,6 +90,10 @@ internal sealed class OneRangeTransaction(
     private ValueTask<TransactResult> SendAsync(CatalogSnapshot view)
     {
         _route = TransactRoute.Find(view, request);
+
+        // A later keyspace of the same name does not know the earlier attempts.
+        if (_state == State.InDoubt && _route?.Map.Keyspace.CreatedAt != _doubtedKeyspace)
+            _route = null;
         return _route is var (map, range)
             ? router
                 .Leader(range.Id)
@@ -105,7 +115,7 @@ internal sealed class OneRangeTransaction(
             case null:
                 return _route is null ? State.Spread : Answer(Completed(result));
             case { Outcome: Outcome.Unknown } when _route is { } route:
-                _doubted = route.Range.Id;
+                (_doubted, _doubtedKeyspace) = (route.Range.Id, route.Map.Keyspace.CreatedAt);
                 return State.InDoubt;
             case { Code: ErrorCode.TransactionExpired }:
                 // The id is aborted. Or the range's timestamps are far ahead, and this node's soon follow.
@@ -133,13 +143,17 @@ internal sealed class OneRangeTransaction(
         // A check that does not hold is a refusal too: it may have held for the attempt that got no answer.
         var abort = new RangeDecide(_id, TransactionDeadline.Of(_id), Aborts: true, IsPrepared: false);
         var deciding = context.Ranges.DecideAsync(_doubted, abort, budget.Left);
-        return await deciding.AsTask().WaitAsync(cancellationToken) switch
+        switch (await deciding.AsTask().WaitAsync(cancellationToken))
         {
-            { Failure: null, Outcome.IsZero: true } => WhileCertain(result),
-            { Failure: null, Outcome: { } commit } when _route is null => Answer(CommittedAt(commit)),
-            { Failure: not null } when isExpired => Answer(Unknown(Late)),
-            _ => State.InDoubt, // after a commit, the next attempt gets what it has read
-        };
+            case { Failure: null, Outcome.IsZero: true }:
+                return WhileCertain(result);
+            case { Failure: null, Outcome: { } commit }:
+                // Another attempt also gets what the transaction has read.
+                _commit = commit;
+                return _route is null ? Answer(CommittedAt(commit)) : State.InDoubt;
+            default:
+                return isExpired ? Answer(GiveUp(Late)) : State.InDoubt;
+        }
     }
 
     private State Answer(TransactResult answer)
@@ -149,13 +163,16 @@ internal sealed class OneRangeTransaction(
     }
 
     /// <summary>
-    /// Answers that the outcome is unknown. The range is told of an abort, so a client that asks for the transaction
-    /// need not wait for its deadline.
+    /// Answers that the outcome is unknown, unless the commit is known. The range is told of an abort, so a client that
+    /// asks for the transaction need not wait for its deadline.
     /// </summary>
     private TransactResult GiveUp(string why)
     {
+        if (!_commit.IsZero)
+            return CommittedAt(_commit);
         _ = context.Resolutions.ResolveAsync(new Resolution(_id, Timestamp.Zero), [_doubted]);
-        return Unknown(why);
+        var unknown = Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {_id} {why}; ask for it");
+        return TransactResult.Failed(unknown with { Transaction = _id });
     }
 
     private static bool MayRetrySucceed(Failure failure) =>
@@ -192,13 +209,5 @@ internal sealed class OneRangeTransaction(
     private TransactResult ToUser(TransactResult failed) =>
         TransactResult.Failed(
             _route is { } route ? ConflictKeys.ToUser(failed.Failure!, route.Map.Keyspace) : failed.Failure!
-        );
-
-    private TransactResult Unknown(string why) =>
-        TransactResult.Failed(
-            Failure.Unknown(ErrorCode.OutcomeUnknown, $"transaction {_id} {why}; ask for it") with
-            {
-                Transaction = _id,
-            }
         );
 }

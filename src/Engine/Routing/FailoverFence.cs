@@ -1,5 +1,4 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -12,7 +11,7 @@ namespace GrainDb.Engine.Routing;
 /// Keeps what a forced failover lost out of the ranges that stay: commits of the old home, and work that has read its
 /// lost writes. Thread-safe.
 /// </summary>
-internal sealed class FailoverFence(INodes nodes, CatalogCache catalog, HybridLogicalClock clock)
+internal sealed class FailoverFence(string region, CatalogCache catalog, HybridLogicalClock clock)
 {
     /// <summary>
     /// With an older view, a node shares no transactions with other regions. An election of the catalog takes much
@@ -73,9 +72,7 @@ internal sealed class FailoverFence(INodes nodes, CatalogCache catalog, HybridLo
         {
             // The old home went on serving until it learned of the failover.
             var until =
-                failover.Region == nodes.Region && failover.Id == snapshot.Failovers[^1].Id
-                    ? learnedAt
-                    : failover.SwitchedAt;
+                failover.Region == region && failover.Id == snapshot.Failovers[^1].Id ? learnedAt : failover.SwitchedAt;
             if (asOf > failover.UpTo && asOf <= until)
             {
                 var detail =
@@ -99,7 +96,7 @@ internal sealed class FailoverFence(INodes nodes, CatalogCache catalog, HybridLo
             return null;
         if (
             (catalog.Age <= MaxViewAge && FindUnanswered(snapshot) is null)
-            || range.Nodes.All(name => snapshot.RegionOf(name) == nodes.Region)
+            || range.Nodes.All(name => snapshot.RegionOf(name) == region)
         )
             return null;
         var detail =

@@ -59,7 +59,7 @@ internal sealed partial class RangeRouter(
         Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
     )
         where T : IFailable<T>? =>
-        RunAsync(kind, default, _ => attempt(catalog.Current!), new(time, timeout), needs, cancellationToken);
+        RunAsync(new Retries(kind, default), (view, _) => attempt(view), new(time, timeout), needs, cancellationToken);
 
     /// <summary>Runs a plain write until its outcome is certain, it cannot be repeated, or the time is up.</summary>
     /// <param name="write">How the range recognizes it.</param>
@@ -67,13 +67,15 @@ internal sealed partial class RangeRouter(
     /// <param name="budget">Of all attempts together.</param>
     /// <param name="cancellationToken">The caller gave up.</param>
     /// <param name="needs">As for a read.</param>
+    /// <param name="spareId">See <see cref="Retries"/>.</param>
     public ValueTask<WriteResult> WriteAsync(
         WriteAttempts write,
         Func<CatalogSnapshot, WriteAttempts, ValueTask<WriteResult>> attempt,
         TimeBudget budget,
         CancellationToken cancellationToken,
-        Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs = null
-    ) => RunAsync(RequestKind.Write, write, sent => attempt(catalog.Current!, sent), budget, needs, cancellationToken);
+        Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs = null,
+        WriteId spareId = default
+    ) => RunAsync(new Retries(RequestKind.Write, write, spareId), attempt, budget, needs, cancellationToken);
 
     /// <summary>Writes rows of the catalog, also before this node has a view of it.</summary>
     public ValueTask<WriteResult> WriteCatalogAsync(
@@ -83,9 +85,8 @@ internal sealed partial class RangeRouter(
         CancellationToken cancellationToken
     ) =>
         RunAsync(
-            RequestKind.CatalogWrite,
-            new WriteAttempts(id, HasKey: false),
-            sent =>
+            new Retries(RequestKind.CatalogWrite, new WriteAttempts(id, HasKey: false)),
+            (_, sent) =>
                 Leader(RangeId.Meta)
                     .WriteAsync(
                         new RangeWrite(rows, catalog.Find(RangeId.Meta)!.Generation)
@@ -101,32 +102,30 @@ internal sealed partial class RangeRouter(
         );
 
     private async ValueTask<T> RunAsync<T>(
-        RequestKind kind,
-        WriteAttempts write,
-        Func<WriteAttempts, ValueTask<T>> attempt,
+        Retries retries,
+        Func<CatalogSnapshot, WriteAttempts, ValueTask<T>> attempt,
         TimeBudget budget,
         Func<CatalogSnapshot, IEnumerable<RangeDescriptor?>>? needs,
         CancellationToken cancellationToken
     )
         where T : IFailable<T>?
     {
-        var retries = new Retries(kind, write);
         for (var failed = 1; ; failed++)
         {
             T result;
             var end = AttemptEnd.Failed;
             try
             {
-                if (catalog.Current is null && kind != RequestKind.CatalogWrite)
+                if (catalog.Current is null && retries.Kind != RequestKind.CatalogWrite)
                     await FetchViewAsync(budget.Left, cancellationToken);
-                var running = attempt(retries.Write);
+                var running = attempt(catalog.Current!, retries.Write);
                 result = running.IsCompleted
                     ? await running
                     : await running.AsTask().WaitAsync(budget.Left, time, cancellationToken);
             }
             catch (Exception exception) when (exception is not OperationCanceledException)
             {
-                result = T.Failed(Translate(exception, kind, retries.HasEffect, out end));
+                result = T.Failed(Translate(exception, retries.Kind, retries.HasEffect, out end));
                 if (end == AttemptEnd.LeaderReplaced && budget.IsOver)
                     end = AttemptEnd.Failed;
             }

@@ -52,7 +52,8 @@ internal enum NextStep
 /// </summary>
 /// <param name="kind">The kind of the request.</param>
 /// <param name="write">The state of a write before its first attempt; unused for other kinds.</param>
-internal struct Retries(RequestKind kind, WriteAttempts write)
+/// <param name="spareId">The id that a write without one takes when it must wait for a leader.</param>
+internal struct Retries(RequestKind kind, WriteAttempts write, WriteId spareId = default)
 {
     /// <summary>
     /// How long to go on while no live node can be asked. One such failure is normal: the leader's node has just
@@ -64,9 +65,12 @@ internal struct Retries(RequestKind kind, WriteAttempts write)
     private static readonly TimeSpan CatalogRepeatTimeout = TimeSpan.FromSeconds(5);
 
     private WriteAttempts _write = write;
+    private WriteId _spareId = spareId;
     private bool _hasLookedUp;
     private TimeSpan? _withoutNodeSince;
     private TimeSpan? _unansweredSince;
+
+    public readonly RequestKind Kind => kind;
 
     /// <summary>The id that the next attempt of a write has, and whether it is a repetition.</summary>
     public readonly WriteAttempts Write => _write;
@@ -92,9 +96,7 @@ internal struct Retries(RequestKind kind, WriteAttempts write)
         }
 
         if (kind != RequestKind.CatalogWrite && RequestRules.IsWorthAnother(failure, kind != RequestKind.ReplicaRead))
-            return elapsed - _withoutNodeSince > TimeoutWithoutNode && _write.Unanswered is null
-                ? NextStep.GiveUp
-                : NextStep.PauseAndRefresh;
+            return AfterMissedLeader(elapsed);
         return kind is RequestKind.Write or RequestKind.CatalogWrite
             ? AfterWrite(new WriteResult { Failure = failure, IsIdUnusable = isIdUnusable }, elapsed)
             : NextStep.Return;
@@ -110,6 +112,15 @@ internal struct Retries(RequestKind kind, WriteAttempts write)
         {
             RetryAfter = last.RetryAfter ?? TimeSpan.FromSeconds(1),
         };
+
+    private NextStep AfterMissedLeader(TimeSpan elapsed)
+    {
+        if (_write.Unanswered is not null)
+            return NextStep.PauseAndRefresh;
+        if (!_spareId.IsNone)
+            (_write, _spareId) = (_write with { Id = _spareId }, WriteId.None);
+        return elapsed - _withoutNodeSince > TimeoutWithoutNode ? NextStep.GiveUp : NextStep.PauseAndRefresh;
+    }
 
     private NextStep AfterWrite(WriteResult result, TimeSpan elapsed)
     {

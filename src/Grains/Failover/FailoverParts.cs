@@ -2,6 +2,8 @@ using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
@@ -14,7 +16,11 @@ internal static class FailoverParts
 {
     public static void AddFailover(this IServiceCollection services)
     {
-        services.AddSingleton<FailoverFence>();
+        services.AddSingleton(provider => new FailoverFence(
+            provider.GetRequiredService<NodeOptions>().Region,
+            provider.GetRequiredService<CatalogCache>(),
+            provider.GetRequiredService<HybridLogicalClock>()
+        ));
         services.AddSingleton<FailoverSurveys>();
         services.AddSingleton<LostWriteStore>();
         services.AddSingleton<ILostWrites>(provider => provider.GetRequiredService<LostWriteStore>());

@@ -96,7 +96,7 @@ internal sealed partial class CatalogFile(
     }
 
     /// <returns>Null if the bytes are no copy of this node's database.</returns>
-    private (CatalogSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
+    public (CatalogSnapshot Snapshot, TimeSpan Age)? TryParse(byte[]? copy)
     {
         try
         {

@@ -98,7 +98,7 @@ internal sealed class FakeRanges
         Calls = new RangeRouter(Cache, routes, Nodes, Time, NullLogger<RangeRouter>.Instance);
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Nodes, Clock, Time);
-        Fence = new FailoverFence(Nodes, Cache, Clock);
+        Fence = new FailoverFence(options.Region, Cache, Clock);
         var ranges = new TransactionRanges(Cache, Requests, Calls, Fence);
         Keys = new KeyValueStore(
             Cache,

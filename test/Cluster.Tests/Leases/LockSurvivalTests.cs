@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;

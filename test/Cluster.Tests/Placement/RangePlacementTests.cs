@@ -1,4 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
@@ -30,14 +31,13 @@ public sealed class RangePlacementTests
         var began = caller.Time.GetTimestamp();
 
         var request = caller.Calls.RunAsync<Failure?>(
+            RequestKind.Step,
             async _ =>
             {
                 called.Meta.Electing = caller.Time.GetElapsedTime(began) < TimeSpan.FromSeconds(3) ? 1 : 0;
                 await PlaceAsync(called);
                 return null;
             },
-            isWrite: true,
-            waitsForLeader: true,
             TimeSpan.FromMinutes(1),
             Token
         );

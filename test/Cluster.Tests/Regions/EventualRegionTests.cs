@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Eventual;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;

@@ -147,17 +147,7 @@ public sealed class ForcedPlanTests
     [Fact]
     public void A_node_outside_the_old_home_must_act_on_a_failover_too()
     {
-        var fence = new FailoverFence(
-            new NodeOptions
-            {
-                Name = "ap1",
-                Region = "ap",
-                DataDirectory = "",
-                BootstrapNodes = ["ap1"],
-            },
-            _node.Cache,
-            _node.Clock
-        );
+        var fence = new FailoverFence("ap", _node.Cache, _node.Clock);
         Switch();
         Assert.Equal("f1", fence.FindUnanswered(View)?.Id);
     }
@@ -342,18 +332,7 @@ public sealed class ForcedPlanTests
 
     private static MetaChange Put(RangeDescriptor range) => MetaChange.Put(MetaRows.RangeKey(range.Id), range);
 
-    private FailoverFence FenceOfOldHome() =>
-        new(
-            new NodeOptions
-            {
-                Name = "eu1",
-                Region = "eu",
-                DataDirectory = "",
-                BootstrapNodes = ["eu1"],
-            },
-            _node.Cache,
-            _node.Clock
-        );
+    private FailoverFence FenceOfOldHome() => new("eu", _node.Cache, _node.Clock);
 
     /// <summary>Splits range 5 off range 1 while ap is cut off.</summary>
     /// <returns>The reader of range 1.</returns>

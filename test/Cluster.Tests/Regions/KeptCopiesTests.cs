@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Node;

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using GrainDb.Cluster.Tests.Eventual;
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

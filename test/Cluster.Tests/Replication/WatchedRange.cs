@@ -1,3 +1,4 @@
+using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;

@@ -7,6 +7,7 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -32,7 +33,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
     private readonly HybridLogicalClock _clock = new(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset);
     private RangeReplica _replica = null!;
     private RangeLeader _leader = null!;
-    private OneRequestRuns _runs = null!;
+    private CoordinatorContext _context = null!;
 
     public async ValueTask InitializeAsync()
     {
@@ -75,7 +76,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
         _ranges.Leader(FakeRanges.Left).Transacts = _leader.TransactAsync;
         _ranges.Leader(FakeRanges.Left).Behind = _leader;
-        var context = new CoordinatorContext
+        _context = new CoordinatorContext
         {
             Ranges = new TransactionRanges(_ranges.Cache, _ranges.Requests, _ranges.Calls, _ranges.Fence),
             Resolutions = new DirectResolutions(_leader),
@@ -85,7 +86,6 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
             MaxValueBytes = KeyLimits.DefaultMaxValueBytes,
             Random = () => (ulong)Random.Shared.NextInt64(),
         };
-        _runs = new OneRequestRuns(context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { });
     }
 
     public async ValueTask DisposeAsync()
@@ -181,6 +181,34 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         Assert.Equal("done", await GetAsync(Target));
     }
 
+    [Fact]
+    public async Task One_whose_answer_was_lost_is_not_repeated_in_a_later_keyspace_of_the_same_name()
+    {
+        await PutAsync(Flag, "on");
+        _context = _context with
+        {
+            Time = _ranges.Time,
+            Resolutions = new NodeResolutions((TransactionRanges)_context.Ranges, _ranges.Time),
+        };
+        var (later, repetitions) = (new RangeId(9), 0);
+        _ranges.Leader(later).Transacts = request =>
+        {
+            repetitions++;
+            return new(new TransactResult { FailedChecks = [0] });
+        };
+        _ranges.Leader(FakeRanges.Left).Transacts = async request =>
+        {
+            Assert.True((await _leader.TransactAsync(request)).Committed);
+            _ranges.Meta.Recreate(later, createdAt: new Timestamp(500));
+            await _ranges.Cache.RefreshAsync(TestContext.Current.CancellationToken);
+            throw new TimeoutException("no answer");
+        };
+
+        var told = await _ranges.PassTimeAsync(RunAsync(), stepMs: 1000);
+
+        Assert.Equal((Outcome.Unknown, 0), (told.Failure?.Outcome, repetitions));
+    }
+
     /// <summary>The network takes the first attempt and says nothing; the next ones arrive.</summary>
     private void DelayFirstAttempt() =>
         _ranges.Leader(FakeRanges.Left).Transacts = request =>
@@ -192,7 +220,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         };
 
     private async Task<TransactResult> RunAsync() =>
-        await _runs.RunAsync(
+        await new OneRequestRuns(_context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { }).RunAsync(
             new TransactRequest
             {
                 Checks = [new TransactCheck("wide", Flag, CheckKind.ValueEquals, Timestamp.Zero, "on"u8.ToArray())],

@@ -1,5 +1,7 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
@@ -138,7 +140,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
             .TransactAsync(request, GrainDbCluster.Timeout, CancellationToken.None);
 
         Assert.Null(result.Failure);
-        var snapshot = _cluster.Service<Grains.Meta.CatalogCache>(0).Current!;
+        var snapshot = _cluster.Service<CatalogCache>(0).Current!;
         var names = snapshot.Nodes.Select(node => node.Name);
         Assert.True(
             TransactionOwner.IsSigned(
@@ -385,7 +387,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
 
         for (var node = 0; node < 3; node++)
         {
-            var search = _cluster.Service<Grains.Transactions.TransactionSearch>(node);
+            var search = _cluster.Service<TransactionSearch>(node);
             TransactionView? view = null;
             await _cluster.UntilAsync(async () =>
             {

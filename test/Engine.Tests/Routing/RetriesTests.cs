@@ -42,6 +42,19 @@ public sealed class RetriesTests
     }
 
     [Fact]
+    public void A_write_takes_its_spare_id_after_a_refusal_but_not_after_a_lost_answer()
+    {
+        var refused = new Retries(RequestKind.Write, new(WriteId.None, HasKey: true), WithId.Id);
+        var lost = refused;
+        After(ref refused, Electing);
+        Assert.Equal(WithId.Id, refused.Write.Id);
+
+        After(ref lost, Lost);
+        After(ref lost, Electing);
+        Assert.True(lost.Write.Id.IsNone);
+    }
+
+    [Fact]
     public void After_a_lost_answer_no_refusal_and_no_timeout_says_that_nothing_happened()
     {
         var retries = new Retries(RequestKind.Write, WithId);

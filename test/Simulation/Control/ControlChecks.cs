@@ -31,6 +31,8 @@ internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
     {
         if (!_versions.Add(view.Version))
             return;
+        foreach (var range in view.Ranges)
+            CheckUse(range);
         Newest = Newest?.Version > view.Version ? Newest : view;
         foreach (
             var name in view
@@ -54,11 +56,7 @@ internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
                 row.Row is not null && row.Key.StartsWith(MetaRows.RangePrefix, StringComparison.Ordinal)
             )
         )
-        {
-            var range = MetaRows.Decode<RangeDescriptor>(row.Row);
-            var use = $"{range.Keyspace} {Convert.ToHexString(range.Start)}";
-            cluster.Expect(_uses.TryAdd(range.Id, use) || _uses[range.Id] == use, $"id {range.Id} is used twice");
-        }
+            CheckUse(MetaRows.Decode<RangeDescriptor>(row.Row));
     }
 
     public void OnLeading(RangeLeader leader) =>
@@ -92,4 +90,10 @@ internal sealed class ControlChecks(ControlCluster cluster) : ILostWrites
 
     public Task AddCommitsAsync(FailoverRow failover, Resolution[] commits, CancellationToken cancellationToken) =>
         Task.CompletedTask;
+
+    private void CheckUse(RangeDescriptor range)
+    {
+        var use = $"{range.Keyspace} {Convert.ToHexString(range.Start)}";
+        cluster.Expect(_uses.TryAdd(range.Id, use) || _uses[range.Id] == use, $"id {range.Id} is used twice");
+    }
 }

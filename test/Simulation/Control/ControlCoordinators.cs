@@ -13,7 +13,7 @@ namespace GrainDb.Simulation.Control;
 internal sealed class ControlCoordinators(ControlCluster cluster, ControlNode node, CoordinatorContext context)
     : ICoordinators
 {
-    private static readonly Failure Missing = Failure.NotApplied(
+    public static readonly Failure Missing = Failure.NotApplied(
         ErrorCode.TransactionNotFound,
         "no such transaction here"
     );
@@ -72,10 +72,11 @@ internal sealed class ControlCoordinators(ControlCluster cluster, ControlNode no
             found.RollbackAsync(left, CancellationToken.None)
         );
 
-    public bool Coordinates(TransactionId transaction) =>
+    private bool Coordinates(TransactionId transaction) =>
         _here.ContainsKey(transaction) || context.Commits.Contains(transaction);
 
-    private async Task<T> CallAsync<T>(
+    /// <summary>Sends a call to the coordinator once, with the time that it may use.</summary>
+    public async Task<T> CallAsync<T>(
         string what,
         TransactionId transaction,
         TimeBudget budget,

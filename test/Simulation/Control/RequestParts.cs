@@ -18,7 +18,7 @@ internal sealed class RequestParts
     public RequestParts(ControlCluster cluster, ControlNode node, LeaderRoutes routes, Elections elections)
     {
         var (nodes, host, view, clock, time) = (node.Calls, node.Replicas, node.View, node.Timestamps, node.Time);
-        var (requests, fence) = (new MetaRequests(view, time), new FailoverFence(nodes, view, clock));
+        var (requests, fence) = (new MetaRequests(view, time), new FailoverFence(nodes.Region, view, clock));
         Router = new(view, routes, nodes, time, node.Log<RangeRouter>());
         var ranges = new TransactionRanges(view, requests, Router, fence);
         var resolutions = new ResolutionQueue(

@@ -43,8 +43,26 @@ internal sealed class ClientProcess
             _process,
             node,
             what,
-            () => handle(_cluster[node]),
+            () => InTimeAsync(_cluster[node], what, timeout, handle),
             timeout + Margin,
             mayRepeat: false
         );
+
+    /// <summary>A node that does not stand still answers within the timeout.</summary>
+    private async ValueTask<T> InTimeAsync<T>(
+        ControlNode node,
+        string what,
+        TimeSpan timeout,
+        Func<ControlNode, ValueTask<T>> handle
+    )
+    {
+        var began = _cluster.World.Now;
+        var answer = await handle(node);
+        var took = new TimeSpan(_cluster.World.Now - began);
+        _cluster.Expect(
+            took <= timeout + Margin || node.Process.PausedUntil > began,
+            $"{what} takes {took} on {node.Name}, and its timeout is {timeout}"
+        );
+        return answer;
+    }
 }

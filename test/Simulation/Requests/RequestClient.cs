@@ -1,8 +1,9 @@
-using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Time;
 using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Control;
 using static GrainDb.Simulation.Requests.RequestHistory;
 
 namespace GrainDb.Simulation.Requests;
@@ -113,21 +114,22 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
     }
 
     /// <summary>
-    /// Reads some keys at one node, and replaces the first of them. Any node gets the commit, and sometimes another one
-    /// gets a rollback meanwhile.
+    /// Reads some keys, and replaces the first of them. Each request goes to any node, and sometimes a rollback races
+    /// with the commit.
     /// </summary>
     private async Task InteractAsync(TimeSpan timeout)
     {
-        var (home, invoked) = (process.AnyNode(), history.Now);
+        var invoked = history.Now;
         var isolation = process.Any([IsolationLevel.Serializable, IsolationLevel.Snapshot]);
-        var transaction = await process.CallAsync<TransactionCoordinator>(home, "begin", timeout, node =>
-            new(node.Requests.Coordinators.Begin(isolation))
+        var begun = await process.CallAsync<TransactionView>(process.AnyNode(), "begin", timeout, node =>
+            new(node.Requests.Coordinators.Begin(isolation).View)
         );
+        if (begun is null)
+            return;
         var seen = new List<(string Key, SeenState State)>();
         foreach (var key in SomeKeys(most: 3))
         {
-            var read = await UseAsync(coordinator => coordinator.ReadAsync(Data, Bytes(key), timeout, None));
-            if (read is not { Failure: null })
+            if (await ReadAsync(begun.Id, key, timeout) is not { Failure: null } read)
                 return;
             history.Read(process.Name, key, invoked, Seen(read), read.ReadTimestamp, isStale: false);
             seen.Add((key, Seen(read)));
@@ -135,13 +137,13 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
 
         var replaced = process.Random.Next(1, seen.Count + 1);
         var write = history.Write(process.Name, seen.Take(replaced).Select(each => (each.Key, StillAt(each.State))));
-        write.Transaction = transaction!.Id;
+        write.Transaction = begun.Id;
         foreach (var put in write.KeyWrites)
         {
-            var taken = await UseAsync(async coordinator => new Refusal(
-                await coordinator.WriteAsync(Data, put, timeout, None)
-            ));
-            if (taken is not { Failure: null })
+            var taken = await WriteAsync(begun.Id, put, timeout);
+            if (taken is { Failure.Code: ErrorCode.TransactionExpired })
+                history.Tell(write, Timestamp.Zero, taken.Failure.Detail); // the commit will show whether that is true
+            else if (taken is not { Failure: null })
                 return;
         }
 
@@ -154,15 +156,34 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         if (isolation == IsolationLevel.Serializable && write.Told is [{ Commit: { IsZero: false } commit }, ..])
             seen[replaced..]
                 .ForEach(each => history.Read(process.Name, each.Key, invoked, each.State, commit, isStale: true));
-
-        Task<T?> UseAsync<T>(Func<TransactionCoordinator, ValueTask<T>> use)
-            where T : class =>
-            transaction is null
-                ? Task.FromResult<T?>(null)
-                : process.CallAsync(home, $"use {transaction.Id}", timeout, async node =>
-                    (node.Requests.Coordinators.Coordinates(transaction.Id) ? await use(transaction) : null)!
-                );
     }
+
+    private Task<ReadResult?> ReadAsync(TransactionId id, string key, TimeSpan timeout) =>
+        process.CallAsync<ReadResult>(process.AnyNode(), $"read {key} in {id}", timeout, node =>
+        {
+            var call = node.Requests.Coordinators.CallAsync(
+                "read in",
+                id,
+                new(node.Time, timeout),
+                ReadResult.Failed(ControlCoordinators.Missing),
+                (found, left) => found.ReadAsync(Data, Bytes(key), left, None).AsTask()
+            );
+            return new(node.Requests.Outcomes.ReadAsync(id, call));
+        });
+
+    private Task<Refusal?> WriteAsync(TransactionId id, KeyWrite put, TimeSpan timeout) =>
+        process.CallAsync(process.AnyNode(), $"write in {id}", timeout, async node =>
+        {
+            var budget = new TimeBudget(node.Time, timeout);
+            var call = node.Requests.Coordinators.CallAsync<Failure?>(
+                "write in",
+                id,
+                budget,
+                ControlCoordinators.Missing,
+                (found, left) => found.WriteAsync(Data, put, left, None).AsTask()
+            );
+            return new Refusal(await node.Requests.Outcomes.WriteAsync(id, call, budget, None));
+        });
 
     private async Task CommitAsync(AtomicWrite write, TimeSpan timeout)
     {

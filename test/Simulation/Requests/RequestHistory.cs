@@ -65,6 +65,8 @@ internal sealed class RequestHistory(World world)
     /// <summary>Notes an answer to a write. No answer, and an unknown outcome, promise nothing.</summary>
     public void Answer(AtomicWrite write, Failure? failure, Timestamp commit)
     {
+        if (failure is { Code: ErrorCode.InvalidRequest or ErrorCode.Internal })
+            world.Fail($"a valid request is refused: {write}: {failure.Detail}");
         if (failure?.Transaction is { } id)
             write.Transaction = id;
         if (failure is null or { Outcome: Outcome.NotApplied })
