@@ -42,12 +42,16 @@ internal sealed class ClientWrites(string url, GrainDbClient steady, Lease lease
     private readonly ConcurrentDictionary<string, int> _ttls = new(StringComparer.Ordinal);
 
     /// <summary>The server's settings for <see cref="All"/>: a saga service on a port where nobody listens.</summary>
-    public static Dictionary<string, string> NewEnvironment() =>
-        new(StringComparer.Ordinal)
+    public static Dictionary<string, string> NewEnvironment()
+    {
+        var away = $"http://127.0.0.1:{TestPorts.Take()}";
+        return new(StringComparer.Ordinal)
         {
-            ["GrainDb__SagaServices__away__Url"] = $"http://127.0.0.1:{TestPorts.Take()}",
+            ["GrainDb__SagaTargets__0"] = away,
+            ["GrainDb__SagaServices__away__Url"] = away,
             ["GrainDb__SagaServices__away__Actions__do"] = "undo",
         };
+    }
 
     public static async Task<ClientWrites> CreateAsync(string url, GrainDbClient steady, CancellationToken token)
     {
