@@ -1,5 +1,3 @@
-using GrainDb.Engine.Outcomes;
-
 namespace GrainDb.Engine.Control;
 
 /// <summary>Why a node campaigns. The names appear in logs 1302 and 1304, and travel between nodes.</summary>

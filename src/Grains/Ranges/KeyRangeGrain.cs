@@ -70,20 +70,17 @@ internal sealed class KeyRangeGrain(
         {
             return TResult.Failed(exception.Failure);
         }
-        catch (Exception exception) when (ToReleased(exception) is { } released)
+        catch (Exception exception) when (exception is LeaderReplacedException or NoNodeException)
         {
-            throw released;
+            throw ToReleased(exception);
         }
     }
 
     /// <summary>Orleans clients and older nodes cannot read the engine's exceptions.</summary>
-    private Exception? ToReleased(Exception exception) =>
-        exception switch
-        {
-            LeaderReplacedException => new TimeoutException($"the leader of range {Range} was replaced"),
-            NoNodeException => new PlacementUnavailableException(exception.Message),
-            _ => null,
-        };
+    private Exception ToReleased(Exception exception) =>
+        exception is NoNodeException
+            ? new PlacementUnavailableException(exception.Message)
+            : new TimeoutException($"the leader of range {Range} was replaced");
 
     private async ValueTask<RangeDescriptor?> DescribeAsync() =>
         meta.Find(Range) ?? (await meta.RefreshAsync(CancellationToken.None)).FindRange(Range);
@@ -95,9 +92,9 @@ internal sealed class KeyRangeGrain(
             var node = await routes.FindRemote(Range, await DescribeAsync()).SearchAsync(new LeaderNeed(reason));
             return grains.GetGrain<IRangeLeaderGrain>(new ReplicaKey(Range, node).ToString());
         }
-        catch (Exception exception) when (ToReleased(exception) is { } released)
+        catch (NoNodeException exception)
         {
-            throw released;
+            throw ToReleased(exception);
         }
     }
 }

@@ -8,7 +8,6 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Backups;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -40,7 +40,9 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
             while (!_stops)
             {
                 await process.Any(requests)(TimeSpan.FromSeconds(process.Any([0.3, 1, 4])));
-                await process.PauseUpToAsync(0.1);
+
+                // A request right after an answer meets a node whose clock has not heard of that yet.
+                await process.PauseUpToAsync(process.Any([0, 0.2]));
             }
 
             HasEnded = true;
