@@ -24,9 +24,9 @@ public sealed class RequestTests
     [InlineData(nameof(RoutingFaults.AssumeAllAsked), 7, "found Aborted")]
     [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back")]
     [InlineData(nameof(RoutingFaults.TrustExpiry), 14, "has passed")]
-    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 1, "is there twice")]
+    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 30, "is there twice")]
     [InlineData(nameof(RoutingFaults.FollowOneHalf), 1, "it has not given")]
-    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 1, "linearizability")]
+    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 4, "linearizability")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
         var list = error == nameof(CoordinatorFaults.TrustOwnClock) ? typeof(CoordinatorFaults) : typeof(RoutingFaults);

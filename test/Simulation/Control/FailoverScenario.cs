@@ -13,6 +13,9 @@ internal sealed class FailoverScenario(ControlCluster cluster)
     private const string Home = "node1";
     private const string Outside = "node4";
 
+    /// <summary>A keyspace of another home, whose range knows nothing of the failover.</summary>
+    private const string Staying = "staying";
+
     private readonly ControlKeys _keys = new(cluster);
 
     public void Run()
@@ -24,6 +27,14 @@ internal sealed class FailoverScenario(ControlCluster cluster)
                 ReplicationFactor = 1,
                 SplitKeys = ["m"u8.ToArray()],
                 Regions = new() { Home = "eu", Readers = ["us"] },
+            }
+        );
+        cluster.Create(
+            new()
+            {
+                Name = Staying,
+                ReplicationFactor = 1,
+                Regions = new() { Home = "ap" },
             }
         );
         Work(8);
@@ -75,7 +86,7 @@ internal sealed class FailoverScenario(ControlCluster cluster)
             await Task.Delay(TimeSpan.FromSeconds(1), node.Time);
         if (node.View.Current.Failovers is not [var failover] || read.Version <= failover.UpTo)
             return;
-        await transaction.WriteAsync(ControlKeys.Keyspace, ControlKeys.Put(_keys.NewKey()), timeout, none);
+        await transaction.WriteAsync(Staying, ControlKeys.Put(newest), timeout, none);
         var commit = await node.Requests.Outcomes.CommitAsync(
             transaction.Id,
             apiKeyId: null,
