@@ -37,7 +37,7 @@ public sealed class ControlTests
     [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 3, "of healing: a split")]
     [InlineData(nameof(ControlFaults.UnconditionalCatalog), 3, "is used twice")]
     [InlineData(nameof(ControlFaults.AnySource), 204, "that a remaining voter has")]
-    [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
+    [InlineData(nameof(FailoverFaults.CutAboveIntent), 39, "up to its timestamp")]
     [InlineData(nameof(RoutingFaults.IgnoreFailover), 7, "what it has read of a lost write")]
     [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 20, "reading all keys")]
     public void An_error_breaks_its_property(string error, int seed, string property)
