@@ -143,9 +143,16 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         foreach (var put in write.KeyWrites)
         {
             var taken = await WriteAsync(begun.Id, put, timeout);
-            if (taken is { Failure.Code: ErrorCode.TransactionExpired })
-                history.Tell(write, Timestamp.Zero, taken.Failure.Detail); // the commit will show whether that is true
-            else if (taken is not { Failure: null })
+            if (
+                taken is { Failure.Outcome: Outcome.NotApplied }
+                && put.Key.Span.SequenceEqual(Bytes(write.Puts[0].Key))
+            )
+            {
+                await CommitWithoutAsync(write, taken.Failure, timeout);
+                return;
+            }
+
+            if (taken is not { Failure: null })
                 return;
         }
 
@@ -194,6 +201,19 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         );
         if (result is not null)
             history.Answer(write, result.Failure, result.CommitTimestamp);
+    }
+
+    /// <summary>
+    /// Commits although the first put was refused. The commit may succeed without a write, but the put must not appear.
+    /// </summary>
+    private async Task CommitWithoutAsync(AtomicWrite write, Failure refusal, TimeSpan timeout)
+    {
+        var id = write.Transaction;
+        write.Transaction = TransactionId.None;
+        history.Tell(write, Timestamp.Zero, refusal.Detail);
+        await process.CallAsync<CommitResult>(process.AnyNode(), $"commit {id}", timeout, node =>
+            new(node.Requests.Outcomes.CommitAsync(id, apiKeyId: null, idempotency: null, timeout, None))
+        );
     }
 
     private async Task RollBackAsync(AtomicWrite write, TimeSpan timeout)
