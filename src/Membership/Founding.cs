@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using GrainDb.Api.Access;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Starting;

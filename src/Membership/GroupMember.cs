@@ -1,9 +1,10 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ring;

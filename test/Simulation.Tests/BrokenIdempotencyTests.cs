@@ -9,12 +9,16 @@ namespace GrainDb.Simulation.Tests;
 public sealed class BrokenIdempotencyTests
 {
     [Theory]
-    [InlineData(nameof(IdempotencyFaults.ForgetOldest), 23)]
-    [InlineData(nameof(IdempotencyFaults.ForgetWithAnswer), 18)]
-    public void An_error_is_noticed(string error, int seed)
+    [InlineData(nameof(IdempotencyFaults.ForgetOldest), nameof(Scenario.ClocksApart), 2)]
+    [InlineData(nameof(IdempotencyFaults.ForgetWithAnswer), nameof(Scenario.None), 7)]
+    public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(IdempotencyFaults), error);
-        SeedSearch.Notices(error, seed, new RunOptions { Transactions = true, Scenario = Scenario.None });
+        SeedSearch.Notices(
+            error,
+            seed,
+            new RunOptions { Transactions = true, Scenario = Enum.Parse<Scenario>(scenario) }
+        );
     }
 
     [Fact]

@@ -14,12 +14,12 @@ public sealed class BrokenSplitTests
 
     [Theory]
     [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 1)]
-    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 15)]
     [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 1)]
-    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 1)]
-    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.None), 1)]
-    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 8)]
-    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.None), 34)]
+    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 15)]
+    [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.ManySplits), 2)]
+    [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 21)]
+    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.ManySplits), 4)]
     [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Scenario.None), 18)]
     [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Scenario.GivenUp), 1)]
     public void An_error_is_noticed(string error, bool transactions, string scenario, int seed)

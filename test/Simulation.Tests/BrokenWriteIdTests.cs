@@ -11,9 +11,9 @@ public sealed class BrokenWriteIdTests
     [Theory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 257)]
-    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 41)]
-    [InlineData(nameof(WriteIdFaults.TrustRefusal), 1)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 20)]
+    [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 8)]
+    [InlineData(nameof(WriteIdFaults.TrustRefusal), 5)]
     public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(WriteIdFaults), error);

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace GrainDb.Simulation.Tests;
 
 /// <summary>Shows that some seed notices a deliberate error.</summary>
@@ -6,7 +8,7 @@ internal static class SeedSearch
     /// <summary>The bound for which the simulator was built; most errors need a handful.</summary>
     private const int MaxSeeds = 1000;
 
-    private const int SeedsAtOnce = 8;
+    private const int SeedsAtOnce = 2;
 
     /// <summary>
     /// Tries the seed that is known to notice the error. A change of the machines can give that seed another run, so
@@ -14,12 +16,16 @@ internal static class SeedSearch
     /// </summary>
     public static void Notices(string error, int knownSeed, Func<int, bool> notices, int maxSeeds = MaxSeeds)
     {
+        maxSeeds = int.Parse(Environment.GetEnvironmentVariable("MAXS") ?? "1000", CultureInfo.InvariantCulture); //TMP
+        if (Environment.GetEnvironmentVariable("ONLY")?.Split(' ').Contains(error) == false)
+            return; //TMP
         if (notices(knownSeed))
             return;
         foreach (var seeds in Enumerable.Range(1, maxSeeds).Chunk(SeedsAtOnce))
         {
             if (seeds.AsParallel().Where(notices).ToList() is [_, ..] noticing)
             {
+                File.AppendAllText("/tmp/pins", $"{error} {knownSeed} {noticing.Min()}\n"); //TMP
                 TestContext.Current.AddWarning($"{error}: seed {noticing.Min()} notices it, not seed {knownSeed}");
                 return;
             }

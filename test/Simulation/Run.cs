@@ -4,7 +4,11 @@ using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Histories;
 using GrainDb.Histories.Linearizability;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Changes;
+using GrainDb.Simulation.Checks;
 using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
@@ -21,7 +25,7 @@ namespace GrainDb.Simulation;
 /// <param name="Committed">Those that committed.</param>
 /// <param name="Epochs">Leaders that there were.</param>
 /// <param name="Splits">Ranges that were split.</param>
-/// <param name="Moves">Steps that ranges began in order to follow nodes that joined or were drained.</param>
+/// <param name="Moves">Changes of voters.</param>
 /// <param name="Events">Steps of the simulation.</param>
 internal sealed record RunResult(
     int Seed,
@@ -65,6 +69,9 @@ internal static class Run
     /// <summary>How long a mended cluster may take until it serves and all replicas are equal.</summary>
     private static readonly TimeSpan RestWithin = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long the control plane may take until a range serves.</summary>
+    private static readonly TimeSpan ServesWithin = TimeSpan.FromSeconds(5);
+
     public static RunResult One(int seed, RunOptions options, Trace trace)
     {
         var world = new World(seed, trace);
@@ -74,12 +81,20 @@ internal static class Run
             .WithAnyBounds(world.NewRandom("bounds"), options);
         profile = profile with
         {
+            Leaders =
+                profile.Scenario == Scenario.None && (options.Interference ?? world.NewRandom("leaders").Next(2) == 0)
+                    ? LeaderChoice.Both
+                    : profile.Leaders,
             Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
             HasRuns = options.OnDisk ?? (profile.Scenario == Scenario.None && world.NewRandom("runs").Next(3) == 0),
             IsWindows = options.Windows
                 ?? (profile.Scenario == Scenario.None && world.NewRandom("windows").Next(4) == 0),
         };
-        var cluster = new SimulatedCluster(world, profile);
+        using var cluster = new SimulatedCluster(world, profile);
+        cluster.Data.Create();
+        if (cluster.HasFailed)
+            return new(seed, world.Failures, 0, 0, 0, 0, 0, 0, 0, world.Events);
+        cluster.BeginTroubles();
         var clients = Enumerable
             .Range(1, profile.Clients)
             .Select(number => new SimulatedClient(cluster, number))
@@ -95,28 +110,32 @@ internal static class Run
             feeds.Add(new FeedReader(cluster, feeds.Count + 1));
         }
 
+        feeds.ForEach(feed => feed.Start());
         var historian =
             (options.Histories ?? world.NewRandom("histories").Next(3) == 0) ? new HistoryReader(cluster) : null;
         var troubles = new Troublemaker(cluster);
         var runner = new ScenarioRunner(cluster);
-        cluster.Splitter = new Splitter(cluster, troubles);
-        cluster.Rebalancer = new Rebalancer(cluster, troubles);
-        cluster.Readers = profile.HasRegions ? new ReaderKeeper(cluster) : null;
+        _ = new Splitter(cluster, troubles);
+        _ = new Rebalancer(cluster, troubles);
+
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
         if (profile.Scenario == Scenario.None && options.WantsTinyMemory(world.NewRandom("memory")))
-            SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
+            SimulatedMemory.Squeeze(world, [.. cluster.Machines.Select(node => node.Memory)], () =>
                 cluster.AreThingsBreaking
             );
         world.RunUntil(() => false, profile.Duration);
         if (runner.NeedsUntil > world.Elapsed)
             world.RunUntil(() => false, runner.NeedsUntil - world.Elapsed);
-        troubles.Mend();
+        cluster.Mend();
+        cluster.Network.IsMended = true;
+        if (profile.Leaders == LeaderChoice.ControlPlane)
+            ExpectService(cluster);
         var intentsWithin = IntentsWithin + profile.TransferAllowance + profile.SettlingAllowance;
         var restWithin = RestWithin + profile.TransferAllowance;
         bool AreDone() => clients.TrueForAll(client => client.IsDone) && buyers.TrueForAll(buyer => buyer.IsDone);
         if (
             profile.HasTransactions
-            && !world.RunUntil(() => AreDone() && !HasIntents(cluster), intentsWithin)
+            && !cluster.Until(() => AreDone() && !HasIntents(cluster), intentsWithin)
             && world.Failures.Count == 0
         )
             world.Fail(
@@ -124,12 +143,13 @@ internal static class Run
                     + $"{Describe(cluster)}"
             );
         if (
-            !world.RunUntil(
+            !cluster.Until(
                 () =>
                     AreDone()
-                    && cluster.Catalog.Notes.Count == 0
-                    && cluster.Nodes.All(node => node.Runs is not { NeedsScrub: true, Storage.Owners: not [] })
-                    && cluster.Ranges.All(range =>
+                    && cluster.FindWork() is null
+                    && !Rebalancer.IsDraining(cluster.Catalog)
+                    && cluster.Machines.All(node => node.Runs is not { NeedsScrub: true, Storage.Owners: not [] })
+                    && cluster.Data.Ranges.All(range =>
                         Resting(cluster, range) is { } leader
                         && feeds.TrueForAll(feed => feed.CompleteUpTo >= leader.Replica.AppliedTimestamp)
                     ),
@@ -148,23 +168,23 @@ internal static class Run
         var violations = new List<string>(world.Failures);
         if (violations.Count == 0)
             Judge(cluster, feeds, historian, violations);
-        violations.AddRange(bounded?.Judge(cluster.History.Snapshot()) ?? []);
+        violations.AddRange(bounded?.Judge(cluster.Data.History.Snapshot()) ?? []);
         return new RunResult(
             seed,
             violations,
-            cluster.History.Snapshot().Count,
+            cluster.Data.History.Snapshot().Count,
             clients.Sum(client => client.Succeeded),
-            cluster.Recorder.Finished.Count,
+            cluster.Data.Recorder.Finished.Count,
             buyers.Sum(buyer => buyer.Succeeded),
-            cluster.Ranges.Sum(range => range.Checks.Epochs),
-            cluster.Catalog.Splits,
-            cluster.Rebalancer.Steps,
+            cluster.Checks.Epochs,
+            cluster.Data.Ranges.Count - profile.Ranges,
+            cluster.Checks.VoterChanges,
             world.Events
         )
         {
             Expiries = feeds.Sum(feed => feed.Given.Count(change => change.IsExpiry)),
-            RunWork = cluster.Nodes.Aggregate(default(RunWork), (sum, node) => sum + (node.Runs?.Work ?? default)),
-            FilesInUse = cluster.Nodes.Sum(node => node.ForeignReader.Collisions),
+            RunWork = cluster.Machines.Aggregate(default(RunWork), (sum, node) => sum + (node.Runs?.Work ?? default)),
+            FilesInUse = cluster.Machines.Sum(node => node.ForeignReader.Collisions),
             ReadsAtReaders = bounded?.AtReaders ?? 0,
             RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };
@@ -176,10 +196,10 @@ internal static class Run
     /// reads past its intents there either.
     /// </summary>
     private static bool HasIntents(SimulatedCluster cluster) =>
-        !cluster.Ranges.All(range =>
+        !cluster.Data.Ranges.All(range =>
             range.Director.Serving is { } leader
             && leader.Configuration.Members.All(member =>
-                cluster.Node(member.Node).Find(member.Id)
+                cluster.Find(range.Id, member)
                     is { Replica: { IsLoaded: true, Transactions: { Prepared.Count: 0, Unsettled.Count: 0 } } }
             )
         );
@@ -189,23 +209,41 @@ internal static class Run
     /// </summary>
     private static RangeLeader? Resting(SimulatedCluster cluster, SimulatedRange range)
     {
-        if (range.Director.Serving is not { Configuration: { IsJoint: false } configuration, LostVoters: [] } leader)
+        if (range.Director.Serving is not { Configuration.IsJoint: false, LostVoters: [] } leader)
             return null;
         var applied = leader.Replica.AppliedLsn;
         return
-            range.Director.HasArrived
-            && cluster.Readers?.AreResting(range, leader) != false
+            range.IsInAllRegions
             && applied == leader.Replica.Log.LastLsn
-            && configuration.Voters.All(voter =>
-                cluster.Node(voter.Node).Find(voter.Id)
-                    is {
-                        IsRecovering: false,
-                        Replica: { IsLoaded: true, UnfinishedSplit: null, HasDamagedRun: false }
-                    } replica
-                && replica.Replica.AppliedLsn == applied
-            )
+            && MembersOf(range, leader)
+                .All(voter =>
+                    cluster.Find(range.Id, voter)
+                        is {
+                            IsRecovering: false,
+                            Replica: { IsLoaded: true, UnfinishedSplit: null, HasDamagedRun: false }
+                        } replica
+                    && replica.Replica.AppliedLsn == applied
+                )
             ? leader
             : null;
+    }
+
+    private static IEnumerable<ReplicaDescriptor> MembersOf(SimulatedRange range, RangeLeader leader) =>
+        leader.Configuration.Voters.Concat(range.Descriptor.Readers ?? []);
+
+    /// <summary>The time counts from the end of the last pause.</summary>
+    private static void ExpectService(SimulatedCluster cluster)
+    {
+        cluster.Until(() => cluster.Machines.All(node => node.Process.PausedUntil < cluster.World.Now), RestWithin);
+        var waiting = cluster.Data.Ranges.ToHashSet();
+        if (!cluster.Until(HaveServed, ServesWithin + cluster.Profile.TransferAllowance) && !cluster.HasFailed)
+            cluster.World.Fail($"range {waiting.First().Id} does not serve within 5 s of healing: {Describe(cluster)}");
+
+        bool HaveServed()
+        {
+            waiting.RemoveWhere(range => range.Director.Serving is not null);
+            return waiting.Count == 0;
+        }
     }
 
     private static void Judge(
@@ -216,17 +254,20 @@ internal static class Run
     )
     {
         var versions = new Dictionary<string, IReadOnlyList<KeyVersion>>();
-        foreach (var range in cluster.Ranges)
+        foreach (var range in cluster.Data.Ranges)
         {
             var leader = Resting(cluster, range)!;
-            var (own, others) = (cluster.Keys.Where(IsHere).ToList(), cluster.Keys.Where(key => !IsHere(key)).ToList());
-            foreach (var member in leader.Configuration.Voters.Concat(cluster.Readers?.Of(range) ?? []))
+            var (own, others) = (
+                cluster.Data.Keys.Where(IsHere).ToList(),
+                cluster.Data.Keys.Where(key => !IsHere(key)).ToList()
+            );
+            foreach (var member in MembersOf(range, leader))
             {
-                var replica = cluster.Node(member.Node).Find(member.Id)!.Replica;
-                range.Checks.CompareState(cluster.Node(member.Node), replica);
+                var replica = cluster.Find(range.Id, member)!.Replica;
+                range.Checks.CompareState(cluster.MachineOf(member.Node), replica);
                 if (others.Find(key => Versions(replica, key).Count > 0) is { } left)
                     violations.Add(
-                        $"splits: {member.Node} still holds {left} in range {range.Descriptor.Id}, "
+                        $"splits: {member.Node} still holds {left} in range {range.Id}, "
                             + "which ends before it or begins behind it"
                     );
             }
@@ -237,10 +278,9 @@ internal static class Run
             bool IsHere(string key) => range.Descriptor.Contains(Encoding.UTF8.GetBytes(key));
         }
 
-        foreach (var node in cluster.Nodes.Where(node => node.IsUp))
-            node.CheckMemory();
+        violations.AddRange(cluster.Running.SelectMany(MemoryCheck.Judge));
         violations.AddRange(cluster.World.Failures);
-        var operations = cluster.History.Snapshot();
+        var operations = cluster.Data.History.Snapshot();
         violations.AddRange(VersionsChecker.Check(operations, versions).Select(violation => $"{violation}"));
         violations.AddRange(historian?.Judge(versions) ?? []);
         violations.AddRange(LinearizabilityChecker.Check(operations).Select(violation => $"{violation}"));
@@ -266,19 +306,21 @@ internal static class Run
 
     private static string Describe(SimulatedCluster cluster)
     {
-        var text = new StringBuilder();
-        foreach (var range in cluster.Ranges)
+        var text = new StringBuilder(
+            $"{cluster.Leading(RangeId.Meta) ?? "nobody"} leads the catalog; {cluster.FindWork()}"
+        );
+        foreach (var range in cluster.Data.Ranges)
         {
             var serving = range.Director.Serving;
             text.Append(
-                $"\n  range {range.Descriptor.Id} of generation {range.Descriptor.Generation}: "
+                $"\n  range {range.Id} of generation {range.Descriptor.Generation}: "
                     + $"serving {serving?.Candidate.Node ?? "nobody"}, {serving?.Configuration}, lost "
-                    + $"{serving?.LostVoters.Count}, wanted on {string.Join(", ", range.Director.Target ?? ["any"])}"
+                    + $"{serving?.LostVoters.Count}, row {string.Join(' ', range.Descriptor.AllReplicas)}"
             );
-            foreach (var node in cluster.Nodes)
+            foreach (var node in cluster.Machines)
             {
-                text.Append($"\n    {node.Name} {(node.IsUp ? "up" : "down")}, {node.LeadersOf(range).Count} leaders");
-                foreach (var replica in node.ReplicasOf(range))
+                text.Append($"\n    {node.Name} {(node.IsUp ? "up" : "down")}, leads {node.LeaderOf(range.Id)?.Epoch}");
+                if (node.ReplicaOf(range.Id) is { } replica)
                     text.Append(
                         $"\n      {replica.Id.ToString("N")[^4..]} log "
                             + $"{replica.Replica.Log.LastLsn}@{replica.Replica.Log.LastEpoch}, "
@@ -291,12 +333,6 @@ internal static class Run
                     );
             }
         }
-
-        foreach (var note in cluster.Catalog.Notes)
-            text.Append(
-                $"\n  range {note.Right.Descriptor.Id} is split off from {note.Old.Descriptor.Id}: "
-                    + $"{(note.IsMade ? "not led yet" : "not done yet")}"
-            );
 
         return text.ToString();
     }

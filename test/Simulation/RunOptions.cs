@@ -38,6 +38,9 @@ internal sealed record RunOptions
     /// <summary>Whether disks refuse renames and deletes; null for in some runs that follow no scenario.</summary>
     public bool? Windows { get; init; }
 
+    /// <summary>Whether a director interferes; null for in half of the runs that follow no scenario.</summary>
+    public bool? Interference { get; init; }
+
     /// <summary>Whether a client reads histories of keys; null for in some runs.</summary>
     public bool? Histories { get; init; }
 
@@ -46,11 +49,12 @@ internal sealed record RunOptions
 
     /// <summary>
     /// The same without tiny bounds, tiny memory, data on disk, Windows, histories and expiries, unless they were asked
-    /// for. For a seed that is known to show something else.
+    /// for. A director interferes. For a seed that is known to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with
         {
+            Interference = Interference ?? true,
             TinyBounds = TinyBounds ?? false,
             Histories = Histories ?? false,
             OnDisk = OnDisk ?? false,

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Text;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;
@@ -63,16 +62,7 @@ internal sealed class CatalogSnapshot
         _splits = rows.Splits.ToFrozenDictionary(split => split.Range);
         _splitsByNew = rows.Splits.ToFrozenDictionary(split => split.New.Id);
         DeletedMoves = [.. rows.Moves.Select(move => move.Range).Where(range => !_ranges.ContainsKey(range))];
-        Rings = nodes
-            .Where(node => node is { State: NodeState.Active, IsWitness: false })
-            .GroupBy(node => node.Region)
-            .ToFrozenDictionary(
-                region => region.Key,
-                region => new HashRing(
-                    catalog.RingVersion,
-                    region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()
-                )
-            );
+
         Regions =
         [
             .. (catalog.Regions ?? []).Union(
@@ -177,8 +167,18 @@ internal sealed class CatalogSnapshot
     /// <summary>All nodes but those that were removed.</summary>
     public IEnumerable<NodeRow> Members => Nodes.Where(node => node.State != NodeState.Removed);
 
-    /// <summary>The ring of each region: the nodes that take ranges.</summary>
-    public FrozenDictionary<string, HashRing> Rings { get; }
+    /// <summary>The ring of each region: the nodes that take ranges. Most views never need them.</summary>
+    public FrozenDictionary<string, HashRing> Rings =>
+        field ??= Nodes
+            .Where(node => node is { State: NodeState.Active, IsWitness: false })
+            .GroupBy(node => node.Region)
+            .ToFrozenDictionary(
+                region => region.Key,
+                region => new HashRing(
+                    Catalog.RingVersion,
+                    region.Select(node => new RingNode(node.Name, node.Weight)).ToArray()
+                )
+            );
 
     /// <summary>All ranges that clients can reach.</summary>
     public IEnumerable<RangeDescriptor> Ranges => _ranges.Values;
@@ -343,65 +343,68 @@ internal sealed class CatalogSnapshot
 
     /// <summary>Builds the view from the rows of one scan.</summary>
     /// <exception cref="InvalidDataException">The catalog row is missing, or a row cannot be read.</exception>
-    public static CatalogSnapshot FromRows(IEnumerable<ScanItem> rows)
+    public static CatalogSnapshot FromRows(IEnumerable<ScanItem> rows) => Of(rows.Select(row => new StoredRow(row)));
+
+    /// <inheritdoc cref="FromRows"/>
+    public static CatalogSnapshot Of(IEnumerable<StoredRow> rows)
     {
         (Timestamp Version, CatalogRow Row)? catalog = null;
         var known = new Rows();
         foreach (var row in rows)
         {
-            var key = Encoding.UTF8.GetString(row.Key.Span);
+            var key = row.Key;
             switch (key[..(key.IndexOf('/', StringComparison.Ordinal) + 1)])
             {
                 case "" when key == MetaRows.CatalogKey:
-                    catalog = (row.Version, MetaRows.Decode<CatalogRow>(row.Value));
+                    catalog = (row.Item.Version, row.As<CatalogRow>());
                     break;
                 case "" when key == MetaRows.BalancerKey:
-                    known.Balancer = MetaRows.Decode<BalancerRow>(row.Value);
+                    known.Balancer = row.As<BalancerRow>();
                     break;
                 case "" when key == MetaRows.FirstKeyKey:
                     known.HadFirstKey = true;
                     break;
                 case "" when key == MetaRows.RevokedKeysKey:
-                    known.RevokedKeys = MetaRows.Decode<RevokedKeysRow>(row.Value);
+                    known.RevokedKeys = row.As<RevokedKeysRow>();
                     break;
                 case MetaRows.KeyspacePrefix:
-                    known.Keyspaces.Add(MetaRows.Decode<KeyspaceRow>(row.Value));
+                    known.Keyspaces.Add(row.As<KeyspaceRow>());
                     break;
                 case MetaRows.RangePrefix:
-                    known.Ranges.Add(MetaRows.Decode<RangeDescriptor>(row.Value));
+                    known.Ranges.Add(row.As<RangeDescriptor>());
                     break;
                 case MetaRows.NodePrefix when key == ClusterFormat.Key:
-                    known.UsedFormat = ClusterFormat.Read(row.Value);
+                    known.UsedFormat = ClusterFormat.Read(row.Item.Value);
                     break;
                 case MetaRows.NodePrefix:
-                    known.Nodes.Add(MetaRows.Decode<NodeRow>(row.Value));
+                    known.Nodes.Add(row.As<NodeRow>());
                     break;
                 case MetaRows.ApiKeyPrefix:
-                    known.ApiKeys.Add(MetaRows.Decode<ApiKey>(row.Value));
+                    known.ApiKeys.Add(row.As<ApiKey>());
                     break;
                 case MetaRows.MovePrefix:
-                    known.Moves.Add(MetaRows.Decode<MoveRow>(row.Value));
+                    known.Moves.Add(row.As<MoveRow>());
                     break;
                 case MetaRows.SplitPrefix:
-                    known.Splits.Add(MetaRows.Decode<SplitRow>(row.Value));
+                    known.Splits.Add(row.As<SplitRow>());
                     break;
                 case MetaRows.BackupJobPrefix:
-                    known.BackupJobs.Add(MetaRows.Decode<BackupJobRow>(row.Value));
+                    known.BackupJobs.Add(row.As<BackupJobRow>());
                     break;
                 case MetaRows.OperationPrefix:
-                    known.Operations.Add(MetaRows.Decode<OperationRow>(row.Value));
+                    known.Operations.Add(row.As<OperationRow>());
                     break;
                 case MetaRows.FailoverPrefix:
-                    known.Failovers.Add(MetaRows.Decode<FailoverRow>(row.Value));
+                    known.Failovers.Add(row.As<FailoverRow>());
                     break;
                 case MetaRows.SuccessionPrefix:
-                    known.Successions.Add(MetaRows.Decode<SuccessionRow>(row.Value));
+                    known.Successions.Add(row.As<SuccessionRow>());
                     break;
                 case MetaRows.SweepPrefix:
-                    known.Sweeps.Add(MetaRows.Decode<SweepRow>(row.Value));
+                    known.Sweeps.Add(row.As<SweepRow>());
                     break;
                 case MetaRows.PlanPrefix:
-                    known.Plans.Add(MetaRows.Decode<PlanRow>(row.Value));
+                    known.Plans.Add(row.As<PlanRow>());
                     break;
             }
         }

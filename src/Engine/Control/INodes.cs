@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -30,6 +31,8 @@ internal interface INodes
     /// <summary>Any thread may use it.</summary>
     Random Random { get; }
 
+    IScheduler Scheduler { get; }
+
     /// <summary>Whether the database has regions with a membership of their own.</summary>
     bool HasLinkedRegions { get; }
 
@@ -43,9 +46,6 @@ internal interface INodes
 
     /// <summary>An id that nothing else has.</summary>
     Guid NewId();
-
-    /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
-    Task<T> RunAsync<T>(Func<T> work);
 
     /// <summary>Leaves the caller's thread if that must not be held up, as one that serves sockets.</summary>
     ConfiguredTaskAwaitable LeaveSocketThreadAsync();
@@ -115,6 +115,11 @@ internal interface INodes
     Task<RefusedCopy[]> GetRefusedCopiesAsync(string node);
 
     Task<MetaKnowledge> GetMetaKnowledgeAsync(string node);
+
+    Task<MetaReplicaOffer> OfferMetaReplicaAsync(string node, Guid former);
+
+    /// <summary>Tells a node that this one is stopping.</summary>
+    Task NoteStoppingAsync(string node);
 
     Task RefreshViewAsync(string node);
 

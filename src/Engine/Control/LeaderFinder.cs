@@ -149,7 +149,7 @@ internal sealed class LeaderFinder
         }
     }
 
-    private void Start(Func<Task> work) => _ = _nodes.RunAsync(work);
+    private void Start(Func<Task> work) => _ = _nodes.Scheduler.RunAsync(work);
 
     private async Task RunAsync(RangeId range, Running search)
     {

@@ -58,8 +58,17 @@ internal sealed class NodeHealth(string self, ControlOptions options, Func<TimeS
         }
 
         var verdicts = View.Nodes;
-        foreach (var (name, node) in _nodes)
-            verdicts = verdicts.SetItem(name, Judge(node, now));
+        if (input is HealthInput.PingEnded { Ping.Node: var pinged })
+        {
+            // Each round has a ping for every node, so the end of one must not look at all.
+            verdicts = verdicts.SetItem(pinged, Judge(_nodes[pinged], now));
+        }
+        else
+        {
+            foreach (var (name, node) in _nodes)
+                verdicts = verdicts.SetItem(name, Judge(node, now));
+        }
+
         if (!ReferenceEquals(verdicts, View.Nodes))
             View = new HealthView(verdicts);
         return pings;

@@ -11,7 +11,7 @@ internal sealed record FeedContext(RangeRouter Router, INodes Nodes, HybridLogic
     /// Cancels calls in another turn, so the caller may hold a lock. The calls may have ended by then.
     /// </summary>
     public Task CancelAsync(CancellationTokenSource calls) =>
-        Nodes.RunAsync(() =>
+        Nodes.Scheduler.RunAsync(() =>
         {
             try
             {

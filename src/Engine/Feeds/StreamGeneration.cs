@@ -54,7 +54,9 @@ internal sealed class StreamGeneration
     public void Start(Task before) =>
         Ended = Task.WhenAll([
             before,
-            .. Readings.Select(reading => _context.Nodes.RunAsync(() => reading.RunAsync(_closing.Token)).Unwrap()),
+            .. Readings.Select(reading =>
+                _context.Nodes.Scheduler.RunAsync(() => reading.RunAsync(_closing.Token)).Unwrap()
+            ),
         ]);
 
     public Task StopAsync() => _context.CancelAsync(_closing);

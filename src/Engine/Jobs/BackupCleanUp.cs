@@ -1,6 +1,5 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keyspaces;
 using Microsoft.Extensions.Logging;
@@ -10,8 +9,12 @@ namespace GrainDb.Engine.Jobs;
 /// <summary>
 /// Ends a backup or restore whose node is gone or silent, and deletes the keyspaces of restores that failed.
 /// </summary>
-internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime time, ILogger<BackupCleanUp> logger)
-    : IJob
+internal sealed class BackupCleanUp(
+    INodes nodes,
+    ICatalog meta,
+    TimeProvider databaseTime,
+    ILogger<BackupCleanUp> logger
+) : IJob
 {
     /// <summary>
     /// A job that reports no progress for so long has failed. Its disk may hang, and it must not hold garbage
@@ -60,7 +63,7 @@ internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime ti
         await nodes.RefreshMembershipAsync(stopping); // its node may have started a moment ago
         if (CheckAlive(row) is not { } why)
             return;
-        var failed = row.Job with { State = BackupJobState.Failed, Error = why, EndedAt = time.GetUtcNow() };
+        var failed = row.Job with { State = BackupJobState.Failed, Error = why, EndedAt = databaseTime.GetUtcNow() };
         if (
             await meta.UpdateAsync(
                 now =>
@@ -76,7 +79,7 @@ internal sealed class BackupCleanUp(INodes nodes, ICatalog meta, DatabaseTime ti
     private string? CheckAlive(BackupJobRow row) =>
         !nodes.IsUp(row.Job.Node) || nodes.Health[row.Job.Node].Instance != row.Silo
             ? $"node {row.Job.Node} stopped before the job was done"
-        : time.GetUtcNow() - row.RenewedAt > MaxSilence
+        : databaseTime.GetUtcNow() - row.RenewedAt > MaxSilence
             ? $"node {row.Job.Node} reported no progress for {MaxSilence.TotalMinutes} minutes"
         : null;
 }

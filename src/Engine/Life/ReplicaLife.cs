@@ -20,6 +20,9 @@ namespace GrainDb.Engine.Life;
 /// </param>
 public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, string> tell)
 {
+    internal static readonly TimeSpan DefaultReopeningPause = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan DefaultRebuildPause = TimeSpan.FromSeconds(30);
+
     private volatile LifeState _state;
     private volatile string? _brokenReason;
     private volatile string? _problem;
@@ -37,10 +40,10 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     }
 
     /// <summary>Opening may read the whole log.</summary>
-    public TimeSpan PauseBetweenReopenings { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan PauseBetweenReopenings { get; init; } = DefaultReopeningPause;
 
     /// <summary>A disk that fails again at once must not keep the node busy with rebuilding.</summary>
-    public TimeSpan PauseBetweenRebuilds { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan PauseBetweenRebuilds { get; init; } = DefaultRebuildPause;
 
     /// <summary>What the node has of it.</summary>
     public LifeState State => _brokenReason is null ? _state : LifeState.Broken;

@@ -58,7 +58,7 @@ public sealed partial class RangeLeader
     private readonly PlainWrites _writes;
     private readonly Func<RangeWrite, ValueTask<WriteResult>> _writeNow;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _drainSkipped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _drainSkipped = new();
 
     /// <summary>Creates a leader that does not serve yet.</summary>
     public RangeLeader(ReplicaAcceptor acceptor, IReplicaTransport transport, RangeLeaderOptions options)

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -16,6 +17,8 @@ namespace GrainDb.Engine.Routing;
 /// </summary>
 internal sealed class CatalogCache : ICatalog
 {
+    public const int DefaultMaxScannedRows = 200;
+
     private const int PageRows = KeyLimits.MaxScanLimit;
 
     /// <summary>
@@ -36,7 +39,6 @@ internal sealed class CatalogCache : ICatalog
     private readonly Lock _lock = new();
     private readonly ICatalogStore _store;
     private readonly LeaderRoutes _routes;
-    private readonly RangeRouter _router;
     private readonly INodes _nodes;
     private readonly HybridLogicalClock _clock;
     private readonly TimeProvider _time;
@@ -44,11 +46,8 @@ internal sealed class CatalogCache : ICatalog
     private Task<CatalogSnapshot>? _refresh;
     private volatile CatalogSnapshot? _current;
 
-    /// <summary>
-    /// The rows that the last refresh read: none in a database of one region, and null before the first. Only the
-    /// refresh that runs uses them.
-    /// </summary>
-    private (Timestamp Version, List<ScanItem> Rows)? _rows;
+    /// <summary>The rows that the last refresh read; null before the first. Only the refresh that runs uses them.</summary>
+    private CatalogRows? _rows;
 
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>
     private long _confirmedAt;
@@ -63,9 +62,15 @@ internal sealed class CatalogCache : ICatalog
     )
     {
         (_store, _routes, _nodes, _clock, _time) = (store, routes, nodes, clock, time);
-        _router = new RangeRouter(this, routes, nodes, time, logger);
+        Router = new RangeRouter(this, routes, nodes, time, logger);
         _sender = (ulong)nodes.Random.NextInt64();
     }
+
+    /// <summary>The node's router. It needs this view, and writes of the catalog need it.</summary>
+    public RangeRouter Router { get; }
+
+    /// <summary>A catalog of at most so many rows is read whole after each change.</summary>
+    public int MaxScannedRows { get; init; } = DefaultMaxScannedRows;
 
     /// <summary>Where the catalog is.</summary>
     public RangeDescriptor MetaRange => _store.Location;
@@ -112,7 +117,9 @@ internal sealed class CatalogCache : ICatalog
         Task<CatalogSnapshot> next;
         lock (_lock)
             next =
-                _refresh is null || _refresh == underway ? _refresh = _nodes.RunAsync(FetchAsync).Unwrap() : _refresh;
+                _refresh is null || _refresh == underway
+                    ? _refresh = _nodes.Scheduler.RunAsync(FetchAsync).Unwrap()
+                    : _refresh;
         return await next.WaitAsync(cancellationToken);
     }
 
@@ -217,7 +224,7 @@ internal sealed class CatalogCache : ICatalog
             .Select(change => change.ToWrite())
             .Prepend(MetaChange.Put(MetaRows.CatalogKey, catalog).ToWrite() with { Condition = condition })
             .ToArray();
-        var result = await _router.WriteCatalogAsync(writes, NewWriteId(), idempotency, cancellationToken);
+        var result = await Router.WriteCatalogAsync(writes, NewWriteId(), idempotency, cancellationToken);
         if (result.Failure is { Code: not ErrorCode.VersionMismatch } failure)
             throw Failed(failure);
 
@@ -297,11 +304,11 @@ internal sealed class CatalogCache : ICatalog
                 return current;
             }
 
-            var rows = await ReadAllAsync(row.ReadTimestamp);
-            var snapshot = CatalogSnapshot.FromRows(rows);
+            var rows = await TryFollowAsync(row.Version) ?? CatalogRows.Of(await ReadAllAsync(row.ReadTimestamp));
+            var snapshot = CatalogSnapshot.Of(rows.All);
             if (_current is null || snapshot.Version >= _current.Version)
             {
-                _rows = (snapshot.Version, snapshot.Regions.Count > 1 ? rows : []);
+                _rows = rows;
                 Keep(snapshot); // first, so that no restart takes this node back behind what it has acted on
                 lock (_lock)
                     Show(snapshot.Version < _current?.Version ? _current : snapshot);
@@ -331,8 +338,33 @@ internal sealed class CatalogCache : ICatalog
 
     private void Keep(CatalogSnapshot snapshot)
     {
-        if (_rows?.Rows is [_, ..] rows)
-            _store.Save(snapshot.Version, rows);
+        if (snapshot.Regions.Count > 1)
+            _store.Save(snapshot.Version, _rows!.All.Select(row => row.Item));
+    }
+
+    /// <summary>
+    /// Reads only the changes, up to a version or beyond. Else each change of a large catalog would cost every node
+    /// all rows. Returns null if only a scan can tell, as after the garbage has been collected.
+    /// </summary>
+    private async Task<CatalogRows?> TryFollowAsync(Timestamp version)
+    {
+        if (_rows is not { } rows || rows.Count <= MaxScannedRows || rows.Version > version)
+            return null;
+        try
+        {
+            while (rows?.Version < version)
+            {
+                var request = new RangeChanges { After = rows.Version, Generation = MetaRange.Generation };
+                var page = await ReadAsync(leader => leader.ChangesAsync(request, CancellationToken.None));
+                rows = page.Changes.Count > 0 ? rows.After(page.Changes) : null;
+            }
+
+            return rows;
+        }
+        catch (GrainDbException exception) when (exception.Failure != Silent)
+        {
+            return null;
+        }
     }
 
     private async Task<List<ScanItem>> ReadAllAsync(Timestamp at)

@@ -17,5 +17,5 @@ internal interface ICatalogStore
     void RememberLocation(CatalogSnapshot view);
 
     /// <summary>Keeps rows that the catalog has just confirmed.</summary>
-    void Save(Timestamp version, IReadOnlyList<ScanItem> rows);
+    void Save(Timestamp version, IEnumerable<ScanItem> rows);
 }

@@ -48,7 +48,7 @@ internal sealed class LeaderRoute(
             {
                 var replaced = new CancellationTokenSource();
                 _replaced = replaced.Token;
-                _ = nodes.RunAsync(() => WatchAsync(replaced));
+                _ = nodes.Scheduler.RunAsync(() => WatchAsync(replaced));
             }
 
             return _replaced.Value;

@@ -28,13 +28,15 @@ internal sealed class NodeClocks(INodes nodes, TimeProvider time)
                 return _next;
 
             // Off the caller's scheduler: a round is shared, and must not wait for one grain's turns.
-            return _running.IsCompleted ? _running = nodes.RunAsync(AskAllAsync).Unwrap() : _next = AskAfter(_running);
+            return _running.IsCompleted
+                ? _running = nodes.Scheduler.RunAsync(AskAllAsync).Unwrap()
+                : _next = AskAfter(_running);
         }
     }
 
     private Task<Timestamp?> AskAfter(Task running) =>
         nodes
-            .RunAsync(async () =>
+            .Scheduler.RunAsync(async () =>
             {
                 await running.Quietly();
                 lock (_gate)

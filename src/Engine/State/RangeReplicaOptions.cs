@@ -1,3 +1,4 @@
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
@@ -35,7 +36,9 @@ public sealed record RangeReplicaOptions(
     public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
 
     /// <summary>The usual size of a checkpoint's blocks. The replica's gate is held while one is made.</summary>
-    internal int CheckpointBlockBytes { get; init; } = 256 << 10;
+    internal int CheckpointBlockBytes { get; init; } = DefaultCheckpointBlockBytes;
+
+    internal const int DefaultCheckpointBlockBytes = 256 << 10;
 
     /// <summary>Null if the replica must keep all versions in memory.</summary>
     internal RunStorage? Runs { get; init; }

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;

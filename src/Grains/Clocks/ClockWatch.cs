@@ -1,9 +1,10 @@
 using System.Globalization;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
@@ -78,7 +79,7 @@ internal sealed class ClockWatch(
     public Task FirstRight => _firstRight.Task;
 
     /// <summary>Starts before everything that needs a timestamp.</summary>
-    protected override int Stage => NodeStage.Clocks;
+    public override LoopStage Stage => LoopStage.Clocks;
 
     /// <summary>Returns this node's clocks for another node.</summary>
     public ClockReading Read() => ClockAgreement.Read(Time, databaseTime);

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;

@@ -1,8 +1,9 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 

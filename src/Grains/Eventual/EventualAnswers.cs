@@ -1,5 +1,5 @@
 using GrainDb.Engine.Eventual;
-using GrainDb.Grains.Replicas;
+using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

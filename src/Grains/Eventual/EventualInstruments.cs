@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 
 namespace GrainDb.Grains.Eventual;
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Eventual;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -21,7 +20,6 @@ internal static class EventualParts
         services.AddSingleton<EventualDeparture>();
         services.AddSingleton<ConflictSearch>();
         services.AddSingleton<IEventualStore, EventualStore>();
-        services.AddPart<EventualHost>();
         services.AddPart<NodeHints>();
         services.AddPart<HintDelivery>();
         services.AddPart<EventualInstruments>();

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Eventual;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -155,7 +155,7 @@ internal sealed class EventualTransport(
     private MergeLane LaneTo(RangeId partition, string to) =>
         _lanes.GetOrAdd((partition, to), _ => new MergeLane(
             request => MergeNowAsync(partition, to, request),
-            EventualHost.OnThreadPool,
+            PoolScheduler.Instance.Schedule,
             _rooms.GetOrAdd(to, _ => new MergeRoom(Math.Min(options.MaxWaitingBytes, storage.TransitBytes))),
             options.MaxBatchBytes
         ));

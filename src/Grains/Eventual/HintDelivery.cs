@@ -1,9 +1,9 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;

@@ -1,8 +1,11 @@
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Eventual;
 using Microsoft.Extensions.Logging;
 
@@ -17,6 +20,8 @@ namespace GrainDb.Grains.Eventual;
 internal sealed class NodeHints(
     NodeOptions node,
     NodeStorage storage,
+    MemoryGuard memory,
+    HybridLogicalClock clock,
     StorageOptions options,
     ILogger<NodeHints> logger
 ) : ILifecycleParticipant<ISiloLifecycle>
@@ -30,7 +35,7 @@ internal sealed class NodeHints(
     private bool _isStopped;
 
     /// <summary>The hints; null while the node cannot store any.</summary>
-    public HintStore? Store => _store is { BrokenReason: null } store && storage.Clock.IsSettled ? store : null;
+    public HintStore? Store => _store is { BrokenReason: null } store && clock.IsSettled ? store : null;
 
     /// <summary>Opens before the silo joins, closes after the grains are gone.</summary>
     public void Participate(ISiloLifecycle observer) =>
@@ -110,12 +115,12 @@ internal sealed class NodeHints(
         HintStore.Open(
             new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit)
             {
-                Memory = storage.Memory,
+                Memory = memory,
                 MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
             },
             storage.Files,
-            storage.Clock,
-            EventualHost.OnThreadPool
+            clock,
+            PoolScheduler.Instance.Schedule
         );
 
     private async Task CloseAsync()

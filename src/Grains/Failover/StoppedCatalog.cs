@@ -1,6 +1,7 @@
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
-using GrainDb.Grains.Node;
+using GrainDb.Engine.Loops;
 using GrainDb.Grains.Placement;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
@@ -49,7 +49,7 @@ internal sealed class RegionLinks(
     private IReadOnlySet<string> _told = FrozenSet<string>.Empty;
 
     /// <summary>Leaders reach their replicas until the node has stopped.</summary>
-    protected override int Stage => NodeStage.Storage;
+    public override LoopStage Stage => LoopStage.Storage;
 
     /// <summary>The link to a node of another region; null for any other node.</summary>
     public OutgoingLink? Find(string node) => _links.TryGetValue(node, out var found) ? found.Link : null;

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Splits;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 

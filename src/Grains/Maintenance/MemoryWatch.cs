@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Loops;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;
 
@@ -12,7 +12,7 @@ namespace GrainDb.Grains.Maintenance;
 /// Tells the node's <see cref="MemoryGuard"/> what only the host knows: whether the heap is nearly full.
 /// Reports the guard's figures in the log and in metrics.
 /// </summary>
-internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimeProvider time, ILogger<MemoryWatch> logger)
+internal sealed class MemoryWatch(NodeOptions node, MemoryGuard memory, TimeProvider time, ILogger<MemoryWatch> logger)
     : BackgroundLoop(time, logger)
 {
     private const double FullHeapShare = 0.85;
@@ -31,7 +31,6 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
         "Allocations that failed where neither a caller nor the log could be told at once."
     );
 
-    private readonly MemoryGuard _memory = storage.Memory;
     private long? _loggedAt;
     private long _collectedAt;
 
@@ -49,13 +48,13 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
 
     protected override Meter CreateMeter()
     {
-        var meter = NodeMeter.Create(node);
+        var meter = ProcessMeter.OfNode(node.Name);
         meter.CreateObservableGauge(
             "graindb.memory.used",
             () =>
                 Enum.GetValues<MemoryPart>()
                     .Select(part => new Measurement<long>(
-                        _memory.BytesOf(part),
+                        memory.BytesOf(part),
                         new KeyValuePair<string, object?>("part", part.ToString().ToLowerInvariant())
                     )),
             "By",
@@ -63,13 +62,13 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
         );
         meter.CreateObservableGauge(
             "graindb.memory.budget",
-            () => _memory.BudgetBytes,
+            () => memory.BudgetBytes,
             "By",
             "Memory for data, above which the node refuses writes."
         );
         meter.CreateObservableGauge(
             "graindb.memory.full",
-            () => _memory.Level >= MemoryLevel.Full ? 1 : 0,
+            () => memory.Level >= MemoryLevel.Full ? 1 : 0,
             "{node}",
             "1 while the node's memory is full and writes are refused."
         );
@@ -83,12 +82,12 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
     private void LookAtHeap()
     {
         // Pools give up their idle arrays only after a collection has counted them, so a second one must confirm it.
-        if (!_memory.IsHeapFull && IsNearLimit(GC.GetGCMemoryInfo(GCKind.FullBlocking)))
+        if (!memory.IsHeapFull && IsNearLimit(GC.GetGCMemoryInfo(GCKind.FullBlocking)))
             GC.Collect();
         var (blocking, background) = (GC.GetGCMemoryInfo(GCKind.FullBlocking), GC.GetGCMemoryInfo(GCKind.Background));
-        _memory.IsHeapFull =
-            blocking.Index > background.Index ? IsNearLimit(blocking) : _memory.IsHeapFull && IsNearLimit(background);
-        if (!_memory.IsHeapFull || Time.GetElapsedTime(_collectedAt) < CollectInterval)
+        memory.IsHeapFull =
+            blocking.Index > background.Index ? IsNearLimit(blocking) : memory.IsHeapFull && IsNearLimit(background);
+        if (!memory.IsHeapFull || Time.GetElapsedTime(_collectedAt) < CollectInterval)
             return;
         _collectedAt = Time.GetTimestamp();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
@@ -99,7 +98,7 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
 
     private void LogChange()
     {
-        var reason = _memory.FullReason;
+        var reason = memory.FullReason;
         if (reason is not null && (_loggedAt is not { } last || Time.GetElapsedTime(last) >= Reminder))
         {
             MemoryWatchLog.Full(Logger, reason);
@@ -107,7 +106,7 @@ internal sealed class MemoryWatch(NodeOptions node, NodeStorage storage, TimePro
         }
         else if (reason is null && _loggedAt is not null)
         {
-            MemoryWatchLog.HasRoom(Logger, _memory.UsedBytes, _memory.BudgetBytes);
+            MemoryWatchLog.HasRoom(Logger, memory.UsedBytes, memory.BudgetBytes);
             _loggedAt = null;
         }
     }

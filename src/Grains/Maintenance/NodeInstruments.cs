@@ -1,13 +1,13 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Maintenance;

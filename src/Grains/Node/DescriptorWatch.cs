@@ -1,3 +1,5 @@
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;
 
@@ -7,7 +9,7 @@ namespace GrainDb.Grains.Node;
 /// Keeps file descriptors free for logs, connections and the runtime. The files of runs stay open only while enough
 /// are. It warns of a low limit, and when closing those files does not help.
 /// </summary>
-internal sealed partial class DescriptorWatch(NodeStorage storage, TimeProvider time, ILogger<DescriptorWatch> logger)
+internal sealed partial class DescriptorWatch(RunStorage runs, TimeProvider time, ILogger<DescriptorWatch> logger)
     : BackgroundLoop(time, logger)
 {
     private const int LowLimit = 4096;
@@ -20,7 +22,7 @@ internal sealed partial class DescriptorWatch(NodeStorage storage, TimeProvider 
     private int _limit;
     private long? _loggedAt;
 
-    protected override int Stage => NodeStage.Replicas;
+    public override LoopStage Stage => LoopStage.Replicas;
 
     protected override TimeSpan Period => TimeSpan.FromSeconds(1);
 
@@ -28,7 +30,7 @@ internal sealed partial class DescriptorWatch(NodeStorage storage, TimeProvider 
 
     protected override Task StartedAsync(CancellationToken cancellationToken)
     {
-        storage.Runs.OpenFiles.MayGrow = static () => Descriptors.HasFree(Descriptors.AmpleFree);
+        runs.OpenFiles.MayGrow = static () => Descriptors.HasFree(Descriptors.AmpleFree);
         Descriptors.RanOut += CloseRuns;
         return Task.CompletedTask;
     }
@@ -70,5 +72,5 @@ internal sealed partial class DescriptorWatch(NodeStorage storage, TimeProvider 
     [LoggerMessage(1171, LogLevel.Error, "the node opens no further range, because {Reason}")]
     private static partial void AreShort(ILogger logger, string reason);
 
-    private void CloseRuns(object? sender, EventArgs arguments) => storage.Runs.OpenFiles.CloseAll();
+    private void CloseRuns(object? sender, EventArgs arguments) => runs.OpenFiles.CloseAll();
 }

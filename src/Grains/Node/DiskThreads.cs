@@ -57,10 +57,6 @@ internal sealed class DiskThreads : IDisposable
             Raise(waiting);
     }
 
-    /// <summary>Runs work on the pool that may wait for the disk.</summary>
-    public static void Schedule(Action work) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static work => work(), work, preferLocal: false);
-
     /// <summary>Runs work that waits for the disk.</summary>
     public void Run(Action work)
     {

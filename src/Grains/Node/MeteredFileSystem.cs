@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Wal;
 
 namespace GrainDb.Grains.Node;

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Loops;
 using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Grains.Node;
@@ -11,8 +12,6 @@ internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISil
 {
     private Meter? _meter;
 
-    public static Meter Create(NodeOptions node) => new("GrainDb", version: null, tags: [new("node", node.Name)]);
-
     public void Participate(ISiloLifecycle observer) =>
         observer.Subscribe(GetType().Name, NodeStage.Work, StartAsync, StopAsync);
 
@@ -22,7 +21,7 @@ internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISil
 
     private Task StartAsync(CancellationToken cancellationToken)
     {
-        Observe(_meter = Create(node));
+        Observe(_meter = ProcessMeter.OfNode(node.Name));
         return Task.CompletedTask;
     }
 

@@ -1,11 +1,12 @@
 using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Sagas.Http;
 
 namespace GrainDb.Grains.Hosting;
 
 /// <summary>The settings of a node. The host fills them from the command line and the configuration.</summary>
-public sealed class NodeOptions
+public sealed class NodeOptions : INodeSettings
 {
     /// <summary>
     /// Stable name: 1 to 64 of <c>a-z A-Z 0-9 - _ .</c>; a new node cannot be called <c>.</c> or <c>..</c>.

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Loops;
+
 namespace GrainDb.Grains.Node;
 
 /// <summary>
@@ -30,4 +32,13 @@ internal static class NodeStage
     /// node still takes their writes.
     /// </summary>
     public const int UserGrains = Drain + 1;
+
+    public static int Of(LoopStage stage) =>
+        stage switch
+        {
+            LoopStage.Storage => Storage,
+            LoopStage.Replicas => Replicas,
+            LoopStage.Clocks => Clocks,
+            _ => Work,
+        };
 }

@@ -1,12 +1,13 @@
+using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Maintenance;
 
 namespace GrainDb.Grains.Hosting;
 
 /// <summary>Settings of a node's storage. The defaults suit a server; tests use smaller values.</summary>
-public sealed class StorageOptions
+public sealed class StorageOptions : IStorageSettings
 {
     /// <summary>The default of <see cref="CheckpointBytesPerSecond"/>.</summary>
     public const long DefaultCheckpointBytesPerSecond = 24 << 20;
@@ -57,6 +58,10 @@ public sealed class StorageOptions
 #else
         RunUse.WhenNeeded;
 #endif
+
+    TimeSpan IStorageSettings.ScrubInterval => ScrubInterval;
+
+    RunUse IStorageSettings.RunUse => RunUse;
 
     internal StorageOptions Copy() => (StorageOptions)MemberwiseClone();
 

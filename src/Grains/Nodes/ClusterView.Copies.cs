@@ -22,7 +22,7 @@ internal sealed partial class ClusterView
 
     /// <summary>A full node takes no snapshot, so waiting would only keep it from serving reads.</summary>
     public async Task<string?> CheckCaughtUpAsync(CancellationToken cancellationToken) =>
-        _hasCaughtUp || storage.Room.FullReason is not null || storage.Memory.Level == MemoryLevel.Exhausted
+        _hasCaughtUp || storage.Room.FullReason is not null || memory.Level == MemoryLevel.Exhausted
             ? null
             : (await JudgeCopiesAsync().WaitAsync(cancellationToken)).BehindReason;
 

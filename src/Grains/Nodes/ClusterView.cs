@@ -2,11 +2,12 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Moves;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -25,6 +26,7 @@ internal sealed partial class ClusterView(
     MetaRequests meta,
     DatabaseMembership membership,
     NodeStorage storage,
+    MemoryGuard memory,
     ClockWatch clocks,
     LiveNodes live,
     HealthMonitor health,
@@ -348,7 +350,7 @@ internal sealed partial class ClusterView(
                 ? "the silo is not an active member of the cluster"
                 : clocks.NotReadyReason
                     ?? membership.NotReady
-                    ?? (readsSuffice ? null : storage.Room.FullReason ?? storage.Memory.FullReason)
+                    ?? (readsSuffice ? null : storage.Room.FullReason ?? memory.FullReason)
         );
 
     /// <summary>

@@ -2,37 +2,32 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Joining;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>
-/// Joins this node to the database, and keeps its view of the catalog fresh. Each round is idempotent: (1) Fetch the
-/// view. If there is no database yet, the first bootstrap node forms the catalog and creates it. (2) Refuse a
-/// database other than the one in the data directory. (3) Write the node's row. (4) On one live node, create the
-/// default and system keyspaces once all bootstrap nodes are up. (5) Delete replicas of deleted ranges.
+/// Joins this node to the database, and keeps its view of the catalog fresh. Each round is idempotent. It runs
+/// the <see cref="NodeRegistration"/>. Then one live node creates the default and system keyspaces, once all bootstrap
+/// nodes are up.
 /// </summary>
 internal sealed class DatabaseMembership(
     NodeOptions node,
-    NodeStorage storage,
-    NodeReplicas replicas,
+    NodeRegistration registration,
     CatalogCache meta,
-    MetaFormation formation,
     CutOffRegion cutOff,
     KeyspaceCatalog keyspaces,
-    LeaderRoutes routes,
     HealthMonitor health,
     BuiltInSagas sagas,
     SagaHomes sagaHomes,
@@ -101,34 +96,18 @@ internal sealed class DatabaseMembership(
 
     private async Task<string?> JoinAsync(CancellationToken cancellationToken)
     {
-        if (!await storage.Admission.WaitAsync(cancellationToken))
-            return "the node has not started";
-        if (meta.IsSuperseded)
-        {
-            await Task.WhenAll(storage.KnownRanges().Select(range => replicas.HostOf(range).RetireAsync(range)));
-            return CatalogCache.Superseded;
-        }
-
-        var snapshot = await FetchOrCreateAsync(cancellationToken);
-        if (storage.Identity.DatabaseId is not { } joined)
-            storage.JoinDatabase(snapshot.Catalog.DatabaseId);
-        else if (joined != snapshot.Catalog.DatabaseId)
-            return $"the data directory belongs to database {NodeIdentity.NameOf(joined)}, "
-                + $"but this cluster has database {NodeIdentity.NameOf(snapshot.Catalog.DatabaseId)}; "
-                + "start the node with the right directory or cluster";
-        snapshot = await RegisterAsync(snapshot, cancellationToken);
-        if (snapshot.FindNode(node.Name) is { State: NodeState.Removed })
-            return "this node was removed from the cluster and can be stopped; "
-                + "to join again, start it with an empty data directory";
+        if (await registration.JoinAsync(settings.For, HasHints, cancellationToken) is { } refusal)
+            return refusal;
+        var snapshot = meta.Current!;
         if (live.HasLinks && snapshot.RegionOf(node.Name) is { } region && region != node.Region)
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
         settings.Compare(snapshot);
         health.Observe(new HealthInput.Members([.. snapshot.Members.Select(row => row.Name)], snapshot.Lost));
-        routes.ForgetAll(range => snapshot.FindRange(range) is null);
+
         if (snapshot.FirstLive(live.IsUp, live.HasRemoteNodes) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
-        await RemoveOrphansAsync(snapshot);
+        await registration.ForgetDeletedAsync(snapshot);
         sagas.Follow(meta.Current!);
         if (snapshot.RunningJob is { Job.Kind: BackupJobKind.Restore })
             return null; // it may be replacing the keyspaces of the first start, and its operator must reach the node
@@ -149,6 +128,8 @@ internal sealed class DatabaseMembership(
     /// </summary>
     private static bool HasOnlyDefaults(CatalogSnapshot snapshot) => snapshot.KeyspaceRows.All(IsOfFirstStart);
 
+    private bool HasHints() => hints.Store is not { Count: 0, Lost.Count: 0 };
+
     private static bool IsOfFirstStart(KeyspaceRow row) =>
         row.Keyspace.IsSystem || row.Keyspace.Name is SystemKeyspaces.Default or SystemKeyspaces.Cache;
 
@@ -157,110 +138,6 @@ internal sealed class DatabaseMembership(
             ? $"keyspace {later.Name} is being created"
         : !snapshot.Catalog.HadCache ? $"the keyspace '{SystemKeyspaces.Cache}' is being created"
         : null;
-
-    private async Task<CatalogSnapshot> FetchOrCreateAsync(CancellationToken cancellationToken)
-    {
-        var notFormed = await formation.FormAsync(cancellationToken);
-        try
-        {
-            return await meta.RefreshAsync(cancellationToken);
-        }
-        catch (GrainDbException) when (formation.MayCreateDatabase)
-        {
-            // The condition of the write ensures that only one database is created. If there already is one, the write
-            // is refused.
-            var keyspace = SystemKeyspaces.MetaKeyspace with { ReplicationFactor = meta.MetaRange.Replicas.Length };
-            await meta.TryCreateAsync(
-                new CatalogRow(Guid.NewGuid(), CatalogRow.FirstRangeId, RingVersion: 0) { Regions = [node.Region] },
-                [
-                    MetaChange.Put(
-                        MetaRows.KeyspaceKey(SystemKeyspaces.Meta),
-                        new KeyspaceRow(keyspace, KeyspaceState.Active)
-                    ),
-                    MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), meta.MetaRange),
-                ],
-                cancellationToken
-            );
-            return await meta.RefreshAsync(cancellationToken);
-        }
-        catch (Exception exception) when (exception is not OperationCanceledException)
-        {
-            await formation.LearnAsync(cancellationToken);
-            if (notFormed is not null)
-                throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, notFormed));
-            throw;
-        }
-    }
-
-    /// <summary>
-    /// Writes the node's row if it is new or lacks current facts about the node. Weight and state stay as the row has
-    /// them.
-    /// </summary>
-    private async Task<CatalogSnapshot> RegisterAsync(CatalogSnapshot snapshot, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var known = snapshot.FindNode(node.Name);
-            if (known is { State: NodeState.Removed } && known.Incarnation == storage.Identity.Incarnation)
-                return snapshot;
-            if (known is { State: NodeState.Removed })
-                known = null; // its name is free for a node with another data directory
-            var row = (
-                known
-                ?? new NodeRow(
-                    node.Name,
-                    storage.Identity.Incarnation,
-                    node.Region,
-                    node.Weight,
-                    NodeState.Active,
-                    node.HttpEndpoint
-                )
-                {
-                    IsWitness = node.IsWitness,
-                }
-            ) with
-            {
-                Incarnation = storage.Identity.Incarnation,
-                Http = node.HttpEndpoint,
-                RecordFormat = NodeRow.CurrentRecordFormat,
-                Settings = settings.For(known),
-                IsEmpty =
-                    known is { State: NodeState.Draining }
-                    && !storage.Replicas.Any(replica =>
-                        replica.Value.IsOpened && !IsKeptForOperator(snapshot, new(replica.Key))
-                    )
-                    && hints.Store is { Count: 0, Lost.Count: 0 },
-            };
-
-            // A recovery, or a node of the last release, may have removed the last older node.
-            if (
-                row == known
-                && snapshot.Catalog.Regions?.Contains(row.Region, StringComparer.Ordinal) == true
-                && ClusterFormat.RaiseWith(snapshot, snapshot.Catalog, []) is null
-            )
-                return snapshot;
-            var catalog = snapshot.Catalog with
-            {
-                RingVersion = snapshot.Catalog.RingVersion + (known is null ? 1 : 0),
-                Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)],
-            };
-            await meta.TryChangeAsync(
-                snapshot,
-                catalog,
-                [MetaChange.Put(MetaRows.NodeKey(node.Name), row)],
-                cancellationToken
-            );
-            snapshot = meta.Current!;
-        }
-    }
-
-    /// <summary>Whether a recovery has left a replica that no node will use or delete.</summary>
-    private bool IsKeptForOperator(CatalogSnapshot snapshot, RangeId range) =>
-        snapshot.Catalog.HasSkipped(range)
-        || (
-            snapshot.FindSuccession(range) is { KeptUpTo: not null }
-            && replicas.HostOf(range).Report(range, Guid.Empty).State == ReplicaState.Broken
-        );
 
     private async Task FinishKeyspacesAsync(CatalogSnapshot snapshot, CancellationToken cancellationToken)
     {
@@ -325,32 +202,6 @@ internal sealed class DatabaseMembership(
             return false;
         }
     }
-
-    private async Task ForgetAsync(RangeId range)
-    {
-        try
-        {
-            await replicas.HostOf(range).ForgetRangeAsync(range);
-        }
-        catch (IOException exception)
-        {
-            DatabaseMembershipLog.NotForgotten(Logger, exception, range);
-        }
-    }
-
-    /// <summary>Deletes the files of deleted ranges.</summary>
-    private async Task RemoveOrphansAsync(CatalogSnapshot snapshot)
-    {
-        foreach (var range in storage.KnownRanges())
-        {
-            // The replica of a replaced range lists its lost writes first.
-            if (
-                snapshot.IsDeleted(range)
-                && (snapshot.FindSuccession(range) is null || storage.FindReplica(range) is null)
-            )
-                await ForgetAsync(range);
-        }
-    }
 }
 
 /// <summary>Log messages of joining: event ids 1200–1299.</summary>
@@ -358,7 +209,4 @@ internal static partial class DatabaseMembershipLog
 {
     [LoggerMessage(1200, LogLevel.Information, "readiness: {State}")]
     public static partial void Changed(ILogger logger, string state);
-
-    [LoggerMessage(1202, LogLevel.Error, "range {Range} was deleted, but its files could not be")]
-    public static partial void NotForgotten(ILogger logger, Exception exception, RangeId range);
 }

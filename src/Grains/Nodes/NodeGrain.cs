@@ -1,16 +1,15 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Meta;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas;
@@ -38,13 +37,10 @@ namespace GrainDb.Grains.Nodes;
 [Immovable]
 internal sealed class NodeGrain(
     NodeOptions node,
-    NodeStorage storage,
-    IncomingCopies copies,
-    SuccessorFilling filling,
-    NodeReplicas replicas,
-    ReplicaHost host,
+    NodeEndpoint replicas,
     LeaderMemories memories,
     AcceptorCalls calls,
+    ArrivingAppends arriving,
     NodeHints hints,
     ConflictSearch conflicts,
     FailoverSurveys surveys,
@@ -56,48 +52,31 @@ internal sealed class NodeGrain(
     RunningSagas sagas,
     HealthMonitor health,
     CatalogFile catalog,
-    CatalogCache meta,
-    TimeProvider time
+    CatalogCache meta
 ) : Grain, INodeGrain
 {
-    private static readonly TimeSpan LeaseRound = TimeSpan.FromMilliseconds(20);
-
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
             ? Task.CompletedTask
             : throw new PlacementUnavailableException($"this is node {node.Name}, not {this.GetPrimaryKeyString()}");
 
-    public Task<Failure?> CreateReplicasAsync(ReplicaCreation creation)
-    {
-        storage.Clock.TryReceive(creation.After);
-        return Task.Run(() => storage.CreateReplicas(creation));
-    }
+    public Task<Failure?> CreateReplicasAsync(ReplicaCreation creation) => replicas.CreateAsync(creation);
 
-    public Task<Failure?> ReserveRoomAsync(RoomRequest request) => Task.Run(() => copies.Reserve(request));
+    public Task<Failure?> ReserveRoomAsync(RoomRequest request) => replicas.ReserveRoomAsync(request);
 
-    public Task<RefusedCopy[]> GetRefusedCopiesAsync() =>
-        Task.FromResult<RefusedCopy[]>([.. copies.FindRefused(), .. filling.FindStalled()]);
+    public Task<RefusedCopy[]> GetRefusedCopiesAsync() => Task.FromResult(replicas.FindRefusedCopies());
 
     public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
-        Task.Run(() => replicas.HostOf(range).RemoveReplicaAsync(range, replica, epoch));
+        replicas.RemoveAsync(range, replica, epoch);
 
-    public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) =>
-        Task.Run(() => storage.OfferMetaReplica(former));
+    public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) => replicas.OfferCatalogAsync(former);
 
-    public Task<MetaKnowledge> GetMetaKnowledgeAsync() => Task.FromResult(Knowledge(storage.MetaPlace));
+    public Task<MetaKnowledge> GetMetaKnowledgeAsync() =>
+        Task.FromResult(replicas.TellCatalog() with { Clock = clocks.Read() });
 
-    public Task RetireReplicasAsync(RangeId[] ranges) =>
-        Task.WhenAll(ranges.Select(range => replicas.HostOf(range).RetireAsync(range)));
+    public Task RetireReplicasAsync(RangeId[] ranges) => replicas.RetireAsync(ranges);
 
-    public async Task FreezeReplicasAsync(RangeId[] ranges)
-    {
-        foreach (var range in ranges)
-            host.Freeze(range, Timeout.InfiniteTimeSpan);
-
-        // The release of a retired leader's lease may still be on its way.
-        while (Array.Exists(ranges, range => host.FindOpen(range)?.LeaseOverFor < TimeSpan.Zero))
-            await Task.Delay(LeaseRound, time);
-    }
+    public Task FreezeReplicasAsync(RangeId[] ranges) => replicas.FreezeAsync(ranges);
 
     public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) =>
         memories.SearchAsync(transaction, ranges: null, fences: false);
@@ -116,7 +95,7 @@ internal sealed class NodeGrain(
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
         Task.FromResult(calls.Heartbeat(heartbeats));
 
-    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => calls.AppendAsync(appends);
+    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => arriving.AppendAsync(appends);
 
     public Task<HintAnswer> StoreHintAsync(Hint hint) => hints.StoreAsync(hint);
 
@@ -130,15 +109,7 @@ internal sealed class NodeGrain(
         return Task.CompletedTask;
     }
 
-    public Task<NodeReport> ReportAsync() =>
-        Task.FromResult(
-            replicas.Report() with
-            {
-                Version = node.Version,
-                MemoryFull = storage.Memory.FullReason,
-                Storage = storage.Figures,
-            }
-        );
+    public Task<NodeReport> ReportAsync() => Task.FromResult(replicas.Report() with { Version = node.Version });
 
     public Task<ReplicaSize[]> MeasureAsync() => replicas.MeasureAsync();
 
@@ -161,13 +132,4 @@ internal sealed class NodeGrain(
 
     public Task<byte[]?> CopyCatalogAsync(Timestamp above) =>
         meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
-
-    private MetaKnowledge Knowledge(MetaPlace place) =>
-        new(storage.Identity.DatabaseId, place.MetaRange)
-        {
-            AsOf = new Timestamp(place.AsOf),
-            Newest = Timestamp.Later(storage.Clock.Last, Timestamp.Zero.Next),
-            Clock = clocks.Read(),
-            RecordFormat = NodeRow.CurrentRecordFormat,
-        };
 }

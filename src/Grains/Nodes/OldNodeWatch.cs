@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;

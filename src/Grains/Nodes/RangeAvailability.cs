@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Nodes;

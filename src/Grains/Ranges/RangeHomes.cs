@@ -1,6 +1,6 @@
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Ranges;

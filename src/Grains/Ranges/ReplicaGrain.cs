@@ -1,12 +1,9 @@
-using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Orleans.Concurrency;
@@ -26,13 +23,9 @@ namespace GrainDb.Grains.Ranges;
 [Reentrant]
 [KeepAlive]
 [Immovable]
-internal sealed class ReplicaGrain(
-    NodeOptions node,
-    ReplicaHost host,
-    AcceptorCalls calls,
-    CatalogCache meta,
-    HealthMonitor health
-) : Grain, IReplicaGrain
+internal sealed class ReplicaGrain(NodeOptions node, AcceptorCalls calls, ArrivingAppends appends, ReplicaReads reads)
+    : Grain,
+        IReplicaGrain
 {
     private RangeId _range;
 
@@ -45,101 +38,17 @@ internal sealed class ReplicaGrain(
             : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
-    public async Task<PromiseAnswer> PromiseAsync(PromiseRequest request)
-    {
-        var (acceptor, isLost) = await host.FindAsync(_range, request.Replica, byLeader: false);
-        return acceptor is null
-            ? new PromiseAnswer { Outcome = isLost ? PromiseOutcome.UnknownReplica : PromiseOutcome.Recovering }
-            : calls.Guarded(
-                _range,
-                acceptor,
-                () => acceptor.Promise(request),
-                () => new PromiseAnswer { Outcome = PromiseOutcome.Recovering }
-            );
-    }
+    public Task<AppendAnswer> AppendAsync(AppendRequest request) => appends.AppendAsync(_range, request).AsTask();
 
-    public Task<AppendAnswer> AppendAsync(AppendRequest request) => calls.AppendAsync(_range, request).AsTask();
+    public Task<PromiseAnswer> PromiseAsync(PromiseRequest request) => calls.PromiseAsync(_range, request);
 
-    public async Task<FetchAnswer> FetchAsync(FetchRequest request)
-    {
-        var (acceptor, _) = await host.FindAsync(_range, request.Replica, byLeader: false);
-        return acceptor is null
-            ? new FetchAnswer { IsServed = false }
-            : calls.Guarded(
-                _range,
-                acceptor,
-                () => acceptor.Fetch(request),
-                () => new FetchAnswer { IsServed = false }
-            );
-    }
+    public Task<FetchAnswer> FetchAsync(FetchRequest request) => calls.FetchAsync(_range, request);
 
-    public async Task<SnapshotAnswer> ReceiveSnapshotAsync(SnapshotChunk chunk)
-    {
-        // A snapshot would replace the keys that a reader keeps for a range that was split off.
-        if (
-            meta.Current is { } view
-            && view.FindDependents(chunk.Replica).Any()
-            && meta.Find(_range)?.ReaderOn(node.Name) is not null
-        )
-            return new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero);
-        var (acceptor, isLost) = await host.FindAsync(_range, chunk.Replica, byLeader: true);
-        return acceptor is null
-            ? new SnapshotAnswer(isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable, 0, Epoch.Zero)
-            : calls.Guarded(
-                _range,
-                acceptor,
-                () => acceptor.ReceiveSnapshot(chunk),
-                () => new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero)
-            );
-    }
+    public Task<SnapshotAnswer> ReceiveSnapshotAsync(SnapshotChunk chunk) => calls.ReceiveSnapshotAsync(_range, chunk);
 
-    public async Task ReleaseAsync(ReleaseNotice notice)
-    {
-        var (acceptor, _) = await host.FindAsync(_range, notice.Replica, byLeader: false);
-        acceptor?.Release(notice);
-    }
+    public Task ReleaseAsync(ReleaseNotice notice) => calls.ReleaseAsync(_range, notice);
 
-    public async ValueTask<ReadResult> ReadAsync(RangeRead request)
-    {
-        var (reader, failure) = await FindReaderAsync();
-        return reader is null ? ReadResult.Failed(failure!) : await reader.ReadAsync(request);
-    }
+    public ValueTask<ReadResult> ReadAsync(RangeRead request) => reads.ReadAsync(_range, request);
 
-    public async ValueTask<ScanResult> ScanAsync(RangeScan request)
-    {
-        var (reader, failure) = await FindReaderAsync();
-        return reader is null ? ScanResult.Failed(failure!) : await reader.ScanAsync(request);
-    }
-
-    private async ValueTask<(FollowerReader? Reader, Failure? Failure)> FindReaderAsync()
-    {
-        if (await host.FindAsync(_range) is not { } acceptor)
-            return (
-                null,
-                Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} has no usable replica of range {_range}")
-            );
-        if (meta.Find(_range) is not { } descriptor)
-            return (
-                null,
-                Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} does not know range {_range} yet")
-            );
-
-        // A replica that was just opened loads in its turn, and leaves reads to the leader meanwhile. In a cut no
-        // leader can serve them.
-        if (
-            health.View.FindCutOff(descriptor.Replicas) is not null
-            && (!acceptor.Replica.IsLoaded || acceptor.Applier.HasUnapplied)
-            && acceptor.Replica.ReserveLoad() is null
-        )
-            await Task.Run(acceptor.Load);
-        var keyspace = meta.Current?.FindKeyspace(descriptor.Keyspace)?.Keyspace;
-        var partitioning = keyspace?.Partitioning ?? KeyspacePartitioning.Range;
-        return (
-            new FollowerReader(acceptor, descriptor, partitioning, node.Name, node.Region)
-            {
-                IsImported = keyspace is { RestoredTo.IsZero: false },
-            },
-            null
-        );
-    }
+    public ValueTask<ScanResult> ScanAsync(RangeScan request) => reads.ScanAsync(_range, request);
 }

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -27,6 +29,8 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
 
     public Random Random => Random.Shared;
 
+    public IScheduler Scheduler => PoolScheduler.Instance;
+
     public bool HasLinkedRegions => live.HasRemoteNodes;
 
     /// <summary>Removes the caller's reason from the context. The new leader's messages would all carry it.</summary>
@@ -42,8 +46,6 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public Task RefreshMembershipAsync(CancellationToken cancellationToken) => live.RefreshAsync(cancellationToken);
 
     public Guid NewId() => Guid.NewGuid();
-
-    public Task<T> RunAsync<T>(Func<T> work) => Task.Run(work);
 
     public ConfiguredTaskAwaitable LeaveSocketThreadAsync() =>
         Task.CompletedTask.ConfigureAwait(
@@ -104,6 +106,11 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
     public Task<RefusedCopy[]> GetRefusedCopiesAsync(string node) => On(node).GetRefusedCopiesAsync();
 
     public Task<MetaKnowledge> GetMetaKnowledgeAsync(string node) => On(node).GetMetaKnowledgeAsync();
+
+    public Task<MetaReplicaOffer> OfferMetaReplicaAsync(string node, Guid former) =>
+        On(node).OfferMetaReplicaAsync(former);
+
+    public Task NoteStoppingAsync(string node) => On(node).NoteStoppingAsync(own.Name);
 
     public Task RefreshViewAsync(string node) => On(node).RefreshViewAsync();
 

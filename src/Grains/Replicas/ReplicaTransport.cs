@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
+using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -28,7 +30,7 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, Tim
     private Heartbeats NewHeartbeats(string node)
     {
         var grain = grains.GetGrain<INodeGrain>(node);
-        return new Heartbeats(() => live.Find(node) is null ? null : grain);
+        return new Heartbeats(beats => live.IsUp(node) ? grain.HeartbeatAsync(beats) : null, PoolScheduler.Instance);
     }
 
     /// <summary>Null if the node is down.</summary>

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
@@ -22,7 +23,7 @@ internal sealed class SharedAppends(
     public const int MaxSharedBytes = 32 << 10;
 
     /// <summary>After so long, a call or a replica that has not answered holds up no other range.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Behind a longer round trip or a slower disk, waiting for a call would cost more than it saves.
@@ -106,7 +107,7 @@ internal sealed class SharedAppends(
                 ? Task.WhenAll([SendAloneAsync(only.SendAlone)])
                 : sendMany(Array.ConvertAll(batch, each => each.Message));
             await ((Task)call)
-                .WaitAsync(Patience, time)
+                .WaitAsync(AnswerTimeout, time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         }
         finally

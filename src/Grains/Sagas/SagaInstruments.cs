@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Node;
 
 namespace GrainDb.Grains.Sagas;
 

@@ -1,5 +1,5 @@
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Time;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.Hosting;
@@ -25,11 +25,11 @@ internal sealed class SagaStandInGrain(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
-    NodeStorage storage,
+    MemoryGuard memory,
     IHostApplicationLifetime host,
     DatabaseTime time,
     ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, calls, homes, storage.Memory, host, time, logger)
+) : SagaActivation(log, definitions, calls, homes, memory, host, time, logger)
 {
     protected override string Id => field ??= StandInKey.Parse(this.GetPrimaryKeyString()).Saga;
 

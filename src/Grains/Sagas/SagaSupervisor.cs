@@ -1,12 +1,12 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Sagas;
@@ -57,7 +57,7 @@ internal sealed class SagaSupervisor(
 
     protected override Meter CreateMeter()
     {
-        var meter = NodeMeter.Create(node);
+        var meter = ProcessMeter.OfNode(node.Name);
         meter.CreateObservableGauge(
             "graindb.saga.live",
             () => _counts.Live,

@@ -1,10 +1,10 @@
 using System.Text.Json;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -14,13 +14,17 @@ namespace GrainDb.Grains.Transactions;
 internal sealed class CoordinatorRoutes(
     OpenTransactions open,
     TransactionRegions regions,
+    LiveNodes live,
     GrainSearch search,
     HealthMonitor health,
     IGrainFactory grains,
     TimeProvider time
 ) : ICoordinators
 {
-    public bool IsCutOff(TransactionId transaction) => regions.IsCoordinatorCutOff(transaction);
+    public bool IsCutOff(TransactionId transaction) =>
+        live.UnreachableRegions is { Count: > 0 } unreachable
+        && regions.OriginOf(transaction) is { } region
+        && unreachable.Contains(region);
 
     public Task<TransactionView?> FindAsync(
         TransactionId transaction,

@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using GrainDb.Grains.Node;
+using GrainDb.Engine.Loops;
 using GrainDb.Interfaces.Errors;
 
 namespace GrainDb.Grains.Transactions;

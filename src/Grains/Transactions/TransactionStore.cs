@@ -1,4 +1,4 @@
-using GrainDb.Engine.Keys;
+using GrainDb.Engine.Leasing;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
@@ -14,14 +14,12 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>
 /// Transactions as this node offers them. An interactive one lives in a grain on the node that began it; one that came
-/// whole is run here (<see cref="OneRequestRuns"/>). <see cref="TransactionOutcomes"/> decides what a call to the grain
+/// whole is run here (<see cref="ClientTransactions"/>). <see cref="TransactionOutcomes"/> decides what a call to the grain
 /// means.
 /// </summary>
 internal sealed class TransactionStore(
     CoordinatorContext context,
-    OneRequestRuns runs,
-    RefusalRanges refusals,
-    ILeasedTransactions leased,
+    ClientTransactions whole,
     TransactionSearch search,
     TransactionOutcomes outcomes,
     CoordinatorRoutes routes,
@@ -248,23 +246,7 @@ internal sealed class TransactionStore(
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) =>
-        request.Writes.Any(static write => write.Lease is not null)
-            ? new(leased.TransactAsync(request, timeout, cancellationToken))
-        : request is { Idempotency: { } stamp, Writes.Count: > 0 }
-            ? TransactStampedAsync(request, stamp, new(time, timeout), cancellationToken)
-        : runs.RunAsync(request, timeout, cancellationToken);
-
-    private ValueTask<TransactResult> TransactStampedAsync(
-        TransactRequest request,
-        IdempotencyStamp stamp,
-        TimeBudget budget,
-        CancellationToken cancellationToken
-    ) =>
-        new FinalRefusal(refusals, stamp, FinalRefusal.KeysOf(request), budget).TransactAsync(
-            () => runs.RunAsync(request, budget.Left, cancellationToken),
-            cancellationToken
-        );
+    ) => whole.RunAsync(request, timeout, cancellationToken);
 
     private Task<T> ReadAsync<T>(
         TransactionId transaction,

@@ -26,10 +26,14 @@ public static class LeaseId
     /// <param name="region">The region that it names; null for none.</param>
     /// <param name="timeToLive">Within the bounds of <see cref="LeaseLimits"/>. It is rounded up.</param>
     public static string New(string? region, TimeSpan timeToLive) =>
+        New(region, timeToLive, BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(16)));
+
+    /// <summary>The same from random bits that nobody can guess.</summary>
+    internal static string New(string? region, TimeSpan timeToLive, UInt128 secret) =>
         SagaId.In(
             region,
             ((int)Math.Ceiling(timeToLive.TotalMilliseconds)).ToString("x6", CultureInfo.InvariantCulture)
-                + RandomNumberGenerator.GetHexString(Digits - TimeDigits, lowercase: true)
+                + secret.ToString("x32", CultureInfo.InvariantCulture)[^(Digits - TimeDigits)..]
         );
 
     /// <summary>Whether a text has the form of an id.</summary>

@@ -1,5 +1,6 @@
-using GrainDb.Grains.Node;
+using GrainDb.Engine.Loops;
 using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Silo.Clustering;
 

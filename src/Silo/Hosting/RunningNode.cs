@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
-using GrainDb.Grains.Replicas;
+using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Silo.Clustering;
 using OrleansSilo = Orleans.Runtime.Silo;

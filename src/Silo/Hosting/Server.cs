@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership;
@@ -12,6 +12,7 @@ using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Silo.Hosting;
 

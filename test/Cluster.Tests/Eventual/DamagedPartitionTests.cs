@@ -1,11 +1,12 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -95,7 +96,9 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
             await host.UnloadAsync(_range, Token);
             Damage(node, "*.run", 20_000 + (node * 30_000));
             var storage = _cluster.Service<NodeStorage>(node);
-            Assert.True(storage.Runs.Scrub(storage.Files, storage.DirectoryOf(_range), _ => true));
+            Assert.True(
+                _cluster.Service<RunStorage>(node).Scrub(storage.Files, storage.DirectoryOf(_range), _ => true)
+            );
         }
 
         Assert.Null((await _client.PutAsync(0, "meanwhile", "v", EventualLevel.One)).Failure);
@@ -107,7 +110,7 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
         Assert.Equal(["v"], await _client.ValuesAsync(1, "meanwhile", EventualLevel.All));
         Assert.All(Nodes, node => Assert.NotEmpty(Directory.GetFiles(AsideOf(node), "*.run")));
         Assert.Contains(Nodes, node => Directory.GetFiles(AsideOf(node), "*.run").Length > 1); // sound runs stay too
-        Assert.All(Nodes, node => Assert.Equal(0, _cluster.Service<NodeStorage>(node).Runs.DamagedReplicas));
+        Assert.All(Nodes, node => Assert.Equal(0, _cluster.Service<RunStorage>(node).DamagedReplicas));
     }
 
     [LongFact]

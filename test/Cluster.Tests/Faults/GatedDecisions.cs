@@ -84,4 +84,11 @@ internal sealed class GatedDecisions(ITransactionRanges ranges, IResolutions res
         _came.TrySetResult(transaction);
         return new TaskCompletionSource<T>().Task;
     }
+
+    /// <summary>Puts a gate into the context of a node's coordinators.</summary>
+    public static CoordinatorContext Insert(CoordinatorContext context)
+    {
+        var gated = new GatedDecisions(context.Ranges, context.Resolutions);
+        return context with { Ranges = gated, Resolutions = gated };
+    }
 }

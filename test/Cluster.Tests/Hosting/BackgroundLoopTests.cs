@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Loops;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,4 @@
-using GrainDb.Grains.Maintenance;
+using GrainDb.Engine.Maintenance;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Hosting;

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Replicas;
@@ -12,7 +13,7 @@ public sealed class CheckpointTurnTests
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _written = [];
 
-    public CheckpointTurnTests() => _turn = new CheckpointTurn(Write, TimeProvider.System);
+    public CheckpointTurnTests() => _turn = new CheckpointTurn(Write, PoolScheduler.Instance, TimeProvider.System);
 
     [Fact]
     public async Task WhoeverWaitsForOneMakesTheSlowOneHurryAndHasHisOwnBehindIt()

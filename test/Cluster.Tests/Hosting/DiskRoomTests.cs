@@ -1,5 +1,5 @@
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 

@@ -3,18 +3,16 @@ using System.Reflection;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Replicas;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -65,29 +63,25 @@ internal sealed class FakeRanges
             Time,
             NullLogger<HealthMonitor>.Instance
         );
-        var storage = new NodeStorage(
-            options,
-            new StorageOptions(),
-            new NativeFileSystem(),
-            Clock,
-            NullLogger<NodeStorage>.Instance
-        );
+        var opener = new StorageRig(options, Clock).Opener;
+        Nodes = new OrleansNodes(options, Live, Health, grains);
         var host = Host = new ReplicaHost(
             options,
-            storage,
+            opener,
+            Nodes,
             local,
-            new ReplicaTransport(grains, Live, Time),
-            new StateLoading(Time, NullLogger<StateLoading>.Instance),
+            new ReplicaTransport(grains, Live, Time).Of,
+            new StateLoading(Nodes.Scheduler, Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
             Time,
             NullLogger<ReplicaHost>.Instance
         );
-        Nodes = new OrleansNodes(options, Live, Health, grains);
+
         var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
         var routes = Routes = new LeaderRoutes(Nodes, host, finder, ControlOptions.Default, Time);
         Cache = new CatalogCache(
-            new UnwrittenCatalog(storage.MetaRange),
+            new UnwrittenCatalog(opener.Storage.MetaRange),
             routes,
             Nodes,
             Clock,
@@ -95,7 +89,7 @@ internal sealed class FakeRanges
             NullLogger<RangeRouter>.Instance
         );
         Elections = new Elections(Nodes, Cache, finder);
-        Calls = new RangeRouter(Cache, routes, Nodes, Time, NullLogger<RangeRouter>.Instance);
+        Calls = Cache.Router;
         Requests = new MetaRequests(Cache, Time);
         Feed = new ChangeFeed(Cache, Requests, Calls, Nodes, Clock, Time);
         Fence = new FailoverFence(options.Region, Cache, Clock);
@@ -112,7 +106,7 @@ internal sealed class FakeRanges
             new CoordinatorContext
             {
                 Ranges = ranges,
-                Resolutions = new NodeResolutions(ranges, Time),
+                Resolutions = ResolutionsOf(ranges),
                 Clock = Clock,
                 Time = Time,
                 Node = node,
@@ -185,6 +179,13 @@ internal sealed class FakeRanges
     /// <summary>Replicas on these nodes, in this order; a node's id is the same in every range.</summary>
     public static ReplicaDescriptor[] On(params string[] nodes) =>
         [.. nodes.Select(node => new ReplicaDescriptor(node, new Guid(node[^1], 0, 0, new byte[8])))];
+
+    public ResolutionQueue ResolutionsOf(TransactionRanges ranges) =>
+        new(
+            (range, decided) => ranges.ResolveAsync(range, decided, TimeSpan.FromSeconds(5)),
+            Nodes.Scheduler.Schedule,
+            Time
+        );
 
     public FakeLeader Leader(RangeId range) =>
         _leaders.TryGetValue(range.Value, out var leader) ? leader : _leaders[range.Value] = new FakeLeader(range);
@@ -286,7 +287,7 @@ internal sealed class FakeRanges
 
         public void RememberLocation(CatalogSnapshot view) { }
 
-        public void Save(Timestamp version, IReadOnlyList<ScanItem> rows) { }
+        public void Save(Timestamp version, IEnumerable<ScanItem> rows) { }
     }
 
     private sealed class FakeMembership(string[] nodes, string[] down) : IClusterMembershipService

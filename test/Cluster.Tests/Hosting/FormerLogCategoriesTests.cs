@@ -1,4 +1,5 @@
 using GrainDb.Engine.Jobs;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 
@@ -31,7 +32,7 @@ public sealed class FormerLogCategoriesTests
     public void Every_class_that_moved_is_where_the_table_says() =>
         Assert.All(FormerLogCategories.Moved, moved =>
             Assert.NotNull(
-                typeof(NodeStorage).Assembly.GetType(moved.Now)
+                typeof(NodeOptions).Assembly.GetType(moved.Now)
                     ?? typeof(Supervision).Assembly.GetType(moved.Now)
                     ?? Type.GetType($"{moved.Now}, GrainDb.Membership")
             )

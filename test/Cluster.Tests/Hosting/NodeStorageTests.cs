@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -21,7 +21,7 @@ public sealed class NodeStorageTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    private Task<StorageRig> StartAsync(string node = "node1") => StorageRig.StartAsync(_directory, node, Bootstrap);
+    private StorageRig Open(string node = "node1") => StorageRig.Open(_directory, node, Bootstrap);
 
     private static ReplicaCreation Plan(StorageRig node, Guid replica) =>
         new(node.Storage.Identity.Incarnation, [new(Range, replica, Voters)]);
@@ -29,9 +29,9 @@ public sealed class NodeStorageTests : IDisposable
     private string DirectoryOfRange => Path.Combine(_directory.Path, "node1", "ranges", Range.ToString());
 
     [Fact]
-    public async Task A_plan_for_the_directory_that_was_there_before_is_refused()
+    public void A_plan_for_the_directory_that_was_there_before_is_refused()
     {
-        await using var node = await StartAsync();
+        using var node = Open();
         var refused = node.Storage.CreateReplicas(new ReplicaCreation(Guid.NewGuid(), [new(Range, Replica, Voters)]));
         Assert.Contains("was replaced", refused?.Detail, StringComparison.Ordinal);
         Assert.Null(node.Storage.FindReplica(Range));
@@ -40,9 +40,9 @@ public sealed class NodeStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task A_removal_takes_the_named_replica_and_no_other()
+    public void A_removal_takes_the_named_replica_and_no_other()
     {
-        await using var node = await StartAsync();
+        using var node = Open();
         Assert.Null(node.Storage.CreateReplicas(Plan(node, Replica)));
 
         Assert.False(node.Storage.RetireReplica(Range, Other));
@@ -59,23 +59,23 @@ public sealed class NodeStorageTests : IDisposable
     [Fact]
     public async Task The_promise_of_a_replica_that_is_not_open_is_known_as_long_as_it_can_be_read()
     {
-        await using var node = await StartAsync();
-        Assert.Equal(Epoch.Zero, node.Storage.FindPromisedEpoch(Range));
+        using var node = Open();
+        Assert.Equal(Epoch.Zero, node.Opener.FindPromisedEpoch(Range));
         Assert.Null(node.Storage.CreateReplicas(Plan(node, Replica)));
-        Assert.Equal(Epoch.Zero, node.Storage.FindPromisedEpoch(Range));
-        using (var replica = node.Storage.OpenReplica(Range))
+        Assert.Equal(Epoch.Zero, node.Opener.FindPromisedEpoch(Range));
+        using (var replica = node.Opener.OpenReplica(Range))
             replica.WritePromise(replica.Promise with { PromisedEpoch = new Epoch(5), PromisedNode = "node2" });
-        Assert.Equal(new Epoch(5), node.Storage.FindPromisedEpoch(Range));
+        Assert.Equal(new Epoch(5), node.Opener.FindPromisedEpoch(Range));
 
         foreach (var slot in Directory.GetFiles(DirectoryOfRange, "hard-state-*"))
             await File.WriteAllBytesAsync(slot, new byte[4096], TestContext.Current.CancellationToken);
-        Assert.Equal(Epoch.Zero, node.Storage.FindPromisedEpoch(Range));
+        Assert.Equal(Epoch.Zero, node.Opener.FindPromisedEpoch(Range));
     }
 
     [Fact]
     public async Task A_start_finishes_a_removal()
     {
-        await using (var node = await StartAsync())
+        using (var node = Open())
             Assert.Null(node.Storage.CreateReplicas(Plan(node, Replica)));
         await File.WriteAllTextAsync(
             Path.Combine(DirectoryOfRange, "some.log"),
@@ -84,23 +84,23 @@ public sealed class NodeStorageTests : IDisposable
         );
         ReplicaManifest.Load(new NativeFileSystem(), Path.Combine(_directory.Path, "node1")).Retire(Range, Replica);
 
-        await using var again = await StartAsync();
+        using var again = Open();
         Assert.Null(again.Storage.FindReplica(Range));
         Assert.False(Directory.Exists(DirectoryOfRange));
     }
 
     [Fact]
-    public async Task A_replica_of_the_meta_range_is_given_to_one_asker_for_good()
+    public void A_replica_of_the_meta_range_is_given_to_one_asker_for_good()
     {
         Guid given;
-        await using (var node = await StartAsync("node2"))
+        using (var node = Open("node2"))
         {
             given = node.Storage.OfferMetaReplica(Replica).Replica!.Value;
             Assert.Equal(given, node.Storage.FindReplica(RangeId.Meta)!.Id);
             Assert.Null(node.Storage.OfferMetaReplica(Other).Replica);
         }
 
-        await using var again = await StartAsync("node2");
+        using var again = Open("node2");
         Assert.Equal(given, again.Storage.OfferMetaReplica(Replica).Replica);
         Assert.Contains(
             $"to {Replica}; it refuses {Other}",
@@ -110,35 +110,35 @@ public sealed class NodeStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_of_a_database_gives_no_replica_away_and_does_not_tell_the_whole_id()
+    public void A_node_of_a_database_gives_no_replica_away_and_does_not_tell_the_whole_id()
     {
-        await using var node = await StartAsync("node2");
+        using var node = Open("node2");
         node.Storage.JoinDatabase(new Guid("0a1b2c3d-1111-4222-8333-444444444444"));
         Assert.Equal("node node2 belongs to database 0a1b2c3d", node.Storage.OfferMetaReplica(Replica).Refusal);
     }
 
     [Fact]
-    public async Task Only_bootstrap_nodes_make_a_replica_of_the_meta_range_and_keep_it()
+    public void Only_bootstrap_nodes_make_a_replica_of_the_meta_range_and_keep_it()
     {
-        await using var stranger = await StartAsync("node9");
+        using var stranger = Open("node9");
         Assert.Null(stranger.Storage.FindReplica(RangeId.Meta));
         Guid id;
-        await using (var node = await StartAsync())
+        using (var node = Open())
         {
             var own = node.Storage.FindReplica(RangeId.Meta)!;
             Assert.Equal(RangeConfiguration.Unknown, own.Initial);
             id = own.Id;
         }
 
-        await using var again = await StartAsync();
+        using var again = Open();
         Assert.Equal(id, again.Storage.FindReplica(RangeId.Meta)!.Id);
     }
 
     [Fact]
-    public async Task The_newest_place_of_the_meta_range_is_remembered()
+    public void The_newest_place_of_the_meta_range_is_remembered()
     {
         var formed = new RangeDescriptor(RangeId.Meta, "system.meta", [], null, Generation: 1, [new("node1", Replica)]);
-        await using (var node = await StartAsync())
+        using (var node = Open())
         {
             Assert.Equal(Bootstrap, node.Storage.MetaRange.Nodes);
             node.Storage.RememberMetaRange(formed, default, database: null);
@@ -160,7 +160,7 @@ public sealed class NodeStorageTests : IDisposable
             ); // who missed the last change says so
         }
 
-        await using var again = await StartAsync();
+        using var again = Open();
         Assert.Equal((3UL, "node4"), (again.Storage.MetaPlace.AsOf, again.Storage.MetaRange.Nodes.Single()));
         again.Storage.RememberMetaRange(
             formed with
@@ -174,11 +174,11 @@ public sealed class NodeStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_of_a_database_takes_the_place_of_the_meta_range_from_its_own_only()
+    public void A_node_of_a_database_takes_the_place_of_the_meta_range_from_its_own_only()
     {
         var (own, foreign) = (Guid.NewGuid(), Guid.NewGuid());
         var formed = new RangeDescriptor(RangeId.Meta, "system.meta", [], null, Generation: 1, [new("node1", Replica)]);
-        await using (var node = await StartAsync())
+        using (var node = Open())
         {
             node.Storage.RememberMetaRange(formed, default, database: null);
             node.Storage.JoinDatabase(own);
@@ -194,16 +194,16 @@ public sealed class NodeStorageTests : IDisposable
             Assert.Equal("node1", node.Storage.MetaRange.Nodes.Single());
         }
 
-        await using var again = await StartAsync();
+        using var again = Open();
         Assert.Equal((0UL, "node1"), (again.Storage.MetaPlace.AsOf, again.Storage.MetaRange.Nodes.Single()));
         again.Storage.RememberMetaRange(formed with { Replicas = [new("node4", Other)] }, new Timestamp(3), own);
         Assert.Equal("node4", again.Storage.MetaRange.Nodes.Single());
     }
 
     [Fact]
-    public async Task A_place_of_the_meta_range_that_could_not_be_saved_is_kept_when_it_is_said_again()
+    public void A_place_of_the_meta_range_that_could_not_be_saved_is_kept_when_it_is_said_again()
     {
-        await using var node = await StartAsync();
+        using var node = Open();
         var file = Path.Combine(_directory.Path, "node1", "meta.json");
         Directory.CreateDirectory(file); // nothing can take its place
         var formed = new RangeDescriptor(RangeId.Meta, "system.meta", [], null, Generation: 1, [new("node4", Replica)]);
@@ -225,7 +225,7 @@ public sealed class NodeStorageTests : IDisposable
     [Fact]
     public async Task A_place_of_the_meta_range_that_was_written_without_a_version_is_read()
     {
-        await using (await StartAsync())
+        using (Open())
         {
             // Its directory is what matters.
         }
@@ -237,28 +237,26 @@ public sealed class NodeStorageTests : IDisposable
             TestContext.Current.CancellationToken
         );
 
-        await using var node = await StartAsync();
+        using var node = Open();
         Assert.Equal((0UL, Replica), (node.Storage.MetaPlace.AsOf, node.Storage.MetaRange.Replicas.Single().Id));
     }
 
     [Fact]
-    public async Task A_new_node_cannot_have_a_name_that_no_path_reaches_and_one_that_has_it_goes_on()
+    public void A_new_node_cannot_have_a_name_that_no_path_reaches_and_one_that_has_it_goes_on()
     {
-        var refused = await Assert.ThrowsAsync<NodeStartException>(() => StorageRig.StartAsync(_directory, ".", "."));
+        var refused = Assert.Throws<NodeStartException>(() => StorageRig.Open(_directory, ".", "."));
         Assert.Contains("cannot be called '.'", refused.Message, StringComparison.Ordinal);
 
         var earlier = new NodeIdentity(".", Guid.NewGuid(), DatabaseId: null);
         earlier.Save(new NativeFileSystem(), Path.Combine(_directory.Path, "."));
-        await using var node = await StorageRig.StartAsync(_directory, ".", ".");
+        using var node = StorageRig.Open(_directory, ".", ".");
         Assert.Equal(earlier, node.Storage.Identity);
     }
 
     [Fact]
-    public async Task An_even_number_of_bootstrap_nodes_is_refused()
+    public void An_even_number_of_bootstrap_nodes_is_refused()
     {
-        var refused = await Assert.ThrowsAsync<NodeStartException>(() =>
-            StorageRig.StartAsync(_directory, "node1", "node1", "node2")
-        );
+        var refused = Assert.Throws<NodeStartException>(() => StorageRig.Open(_directory, "node1", "node1", "node2"));
         Assert.Equal("node node1: 2 bootstrap nodes: must be an odd number, at most 7", refused.Message);
     }
 }

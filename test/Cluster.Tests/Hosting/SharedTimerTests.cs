@@ -1,4 +1,4 @@
-using GrainDb.Grains.Node;
+using GrainDb.Engine.Loops;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Hosting;

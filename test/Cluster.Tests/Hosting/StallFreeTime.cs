@@ -1,4 +1,3 @@
-using GrainDb.Grains.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Hosting;
@@ -21,12 +20,7 @@ internal sealed class StallFreeTime(TimeProvider node) : TimeProvider
     static StallFreeTime() => _ = Task.Run(PulseAsync);
 
     public static void AddTo(IServiceCollection services) =>
-        services.AddSingleton(provider =>
-            ActivatorUtilities.CreateInstance<ReplicaHost>(
-                provider,
-                new StallFreeTime(provider.GetRequiredService<TimeProvider>())
-            )
-        );
+        services.Tap(taps => taps with { ReplicaTime = time => new StallFreeTime(time) });
 
     public override long GetTimestamp()
     {

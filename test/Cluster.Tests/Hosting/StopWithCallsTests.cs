@@ -5,7 +5,6 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -56,12 +55,7 @@ public sealed class StopWithCallsTests
             new Network(),
             buriesFast: false,
             (_, services) =>
-                services.AddSingleton(provider =>
-                    ActivatorUtilities.CreateInstance<TransactionRecoveries>(
-                        provider,
-                        ActivatorUtilities.CreateInstance<TransactionRecovery>(provider, ranges)
-                    )
-                )
+                services.Tap(taps => taps with { Coordination = context => context with { Ranges = ranges } })
         );
         var now = cluster.Service<HybridLogicalClock>(0).Now();
         cluster.Service<RecoveryReports>(0).Recover(new TransactionId(now, 1), [RangeId.Meta], now, now);

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
@@ -6,46 +8,42 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GrainDb.Cluster.Tests.Hosting;
 
-/// <summary>The storage of one node without a silo: started and stopped as a silo would.</summary>
-internal sealed class StorageRig : ISiloLifecycle, IAsyncDisposable
+/// <summary>The storage of one node without a silo.</summary>
+internal sealed class StorageRig : IDisposable
 {
-    private ILifecycleObserver? _storageLifecycle;
-
-    private StorageRig(NodeOptions node) =>
-        Storage = new NodeStorage(
+    public StorageRig(NodeOptions node, HybridLogicalClock clock)
+    {
+        var (options, logger) = (new StorageOptions(), NullLogger<NodeStorage>.Instance);
+        var memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes);
+        Storage = new(node, options, new NativeFileSystem(), Guid.NewGuid, logger);
+        Opener = new(
             node,
-            new StorageOptions(),
-            new NativeFileSystem(),
-            new HybridLogicalClock(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset),
-            NullLogger<NodeStorage>.Instance
+            options,
+            NodeBounds.Default,
+            Storage,
+            clock,
+            memory,
+            new(memory, PoolScheduler.Instance.Schedule),
+            logger
         );
+    }
 
     public NodeStorage Storage { get; }
 
-    public int HighestCompletedStage => 0;
+    public ReplicaOpener Opener { get; }
 
-    public int LowestStoppedStage => int.MaxValue;
-
-    public static async Task<StorageRig> StartAsync(TestDirectory directory, string node, params string[] bootstrap)
+    public static StorageRig Open(TestDirectory directory, string node, params string[] bootstrap)
     {
-        var rig = new StorageRig(
-            new NodeOptions
-            {
-                Name = node,
-                DataDirectory = Path.Combine(directory.Path, node),
-                BootstrapNodes = bootstrap,
-            }
-        );
-        rig.Storage.Participate(rig);
-        await rig._storageLifecycle!.OnStart(TestContext.Current.CancellationToken);
+        var options = new NodeOptions
+        {
+            Name = node,
+            DataDirectory = Path.Combine(directory.Path, node),
+            BootstrapNodes = bootstrap,
+        };
+        var rig = new StorageRig(options, new(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset));
+        rig.Storage.Open();
         return rig;
     }
 
-    public IDisposable Subscribe(string observerName, int stage, ILifecycleObserver observer)
-    {
-        _storageLifecycle = observer;
-        return new MemoryStream();
-    }
-
-    public async ValueTask DisposeAsync() => await _storageLifecycle!.OnStop(CancellationToken.None);
+    public void Dispose() => Storage.Close();
 }

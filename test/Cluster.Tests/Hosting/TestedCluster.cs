@@ -2,12 +2,10 @@ using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Moves;
-using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -87,15 +85,9 @@ internal static class TestedCluster
                     Patience = Hanging.Limit,
                     ConfigureNode = (name, silo) =>
                     {
-                        silo.Services.AddSingleton(services => new GatedDecisions(
-                            services.GetRequiredService<TransactionRanges>(),
-                            services.GetRequiredService<NodeResolutions>()
-                        ));
-                        silo.Services.AddSingleton<ITransactionRanges>(services =>
-                            services.GetRequiredService<GatedDecisions>()
-                        );
-                        silo.Services.AddSingleton<IResolutions>(services =>
-                            services.GetRequiredService<GatedDecisions>()
+                        silo.Services.Tap(taps => taps with { Coordination = GatedDecisions.Insert });
+                        silo.Services.AddSingleton(services =>
+                            (GatedDecisions)services.GetRequiredService<CoordinatorContext>().Ranges
                         );
                         if (buriesFast)
                             silo.Configure<ClusterMembershipOptions>(BuryFast);
@@ -104,9 +96,6 @@ internal static class TestedCluster
                         // balancer sets the time, and waits for it.
                         silo.Services.Node.BalanceAfter = TimeSpan.MaxValue;
                         configure(name, silo.Services);
-
-                        // The node copied this setting when it was registered.
-                        silo.Services.AddSingleton(new BalancerOptions(silo.Services.Node.BalanceAfter));
                     },
                 }
             );

@@ -6,8 +6,8 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
 using static GrainDb.Cluster.Tests.Regions.ForcedFailoverTests;
 
 namespace GrainDb.Cluster.Tests.Keys;

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Replicas;
 
 namespace GrainDb.Cluster.Tests.Leases;
 

@@ -7,6 +7,8 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -411,7 +413,12 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
         }
 
         var range = _cluster.Service<CatalogCache>(0).Current!.FindActive("swept")!.Ranges[0];
-        var sweep = new RangeSweep(range, _cluster.Service<ILeasedKeys>(0), blocked, TimeProvider.System);
+        var sweep = new RangeSweep(
+            range,
+            new LeasedKeys(_cluster.Service<RangeRouter>(0)),
+            blocked,
+            TimeProvider.System
+        );
 
         await Assert.ThrowsAsync<GrainDbException>(() => sweep.ContinueAsync(token));
         await Assert.ThrowsAsync<GrainDbException>(() => sweep.ContinueAsync(token));

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Life;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Cluster.Tests.Leases;
@@ -112,7 +112,7 @@ public sealed class LockSurvivalTests
         await using var cluster = await LeaseHttp.StartAsync(1);
         var node = cluster.Nodes[0];
         var held = await LockAsync(node, "default", "k", "1h");
-        var memory = cluster.Service<NodeStorage>(0).Memory;
+        var memory = cluster.Service<MemoryGuard>(0);
         var budget = memory.BudgetBytes;
         memory.BudgetBytes = 1;
         await cluster.UntilAsync(async () => (await node.SendAsync("POST /v1/leases", "{'ttl':'2s'}")).Status == 503);

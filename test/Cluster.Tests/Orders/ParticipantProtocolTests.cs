@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using CsCheck;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Transactions;
@@ -271,7 +272,8 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
         : SystemTransactions(
             nodes.Service<CoordinatorContext>(0),
             nodes.Service<CatalogCache>(0),
-            nodes.Service<RangeRouter>(0)
+            nodes.Service<RangeRouter>(0),
+            TransactionInstruments.Answered
         )
     {
         public override ValueTask<TransactResult> TransactAsync(

@@ -1,5 +1,5 @@
+using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.State;
-using GrainDb.Grains.Maintenance;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Time.Testing;

@@ -1,11 +1,11 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -5,11 +5,11 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -157,7 +157,7 @@ public sealed class RangeRecoveryTests : IAsyncLifetime
         var run = Directory.GetFiles(folder, "*.run").Single();
         using (var file = _cluster.Service<NodeStorage>(kept).Files.Open(run))
             file.Write(0, "damage"u8);
-        _cluster.Service<NodeStorage>(kept).Runs.Cache.Clear();
+        _cluster.Service<RunStorage>(kept).Cache.Clear();
 
         var id = (await recovery.RecoverAsync(request, plan, Token)).Id;
 

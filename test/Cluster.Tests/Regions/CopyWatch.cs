@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Failover;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;

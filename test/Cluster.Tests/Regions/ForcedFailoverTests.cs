@@ -6,14 +6,15 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
@@ -310,7 +311,7 @@ public sealed class ForcedFailoverTests
     /// <summary>Commits over both ranges of the bank. Only recovery would tell the second one.</summary>
     private static async Task<List<Write>> CommitAtAnchorOnlyAsync(ClusterNode node)
     {
-        var ranges = node.Services.GetRequiredService<ITransactionRanges>();
+        var ranges = node.Services.GetRequiredService<CoordinatorContext>().Ranges;
         var id = node.Services.GetRequiredService<CoordinatorContext>().NewId();
         var (anchor, other) = (RangesOf(node, "bank")[0].Id, RangesOf(node, "bank")[1].Id);
         TransactionWork Work(string account) =>
@@ -340,7 +341,7 @@ public sealed class ForcedFailoverTests
         bool commitsAtHome
     )
     {
-        var ranges = us.Services.GetRequiredService<ITransactionRanges>();
+        var ranges = us.Services.GetRequiredService<CoordinatorContext>().Ranges;
         var id = new TransactionId(us.Services.GetRequiredService<Engine.Time.HybridLogicalClock>().Now(), 1);
         var (anchor, other) = (RangesOf(us, "bank")[0].Id, RangesOf(us, "ledger")[0].Id);
         TransactionWork Work(string keyspace) =>

@@ -1,10 +1,10 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
+using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.DependencyInjection;
 using static GrainDb.Cluster.Tests.Regions.ForcedFailoverTests;

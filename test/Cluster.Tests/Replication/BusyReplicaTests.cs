@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 

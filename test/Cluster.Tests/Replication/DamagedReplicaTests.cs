@@ -2,8 +2,8 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -137,7 +137,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         Assert.Equal(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
         await _cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
         // There may have been an election meanwhile.
-        var current = _cluster.Service<NodeStorage>(follower).FindPromisedEpoch(range.Id);
+        var current = _cluster.Service<Engine.Wiring.Node>(follower).Replicas.Opener.FindPromisedEpoch(range.Id);
         Assert.Null(await range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, current));
         Assert.NotEqual(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);
     }
@@ -151,7 +151,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         var slot = range.Host(follower).Open.Single(open => open.Range == range.Id);
         var acceptor = slot.Acceptor!;
 
-        await slot.Turn.WaitAsync(TestContext.Current.CancellationToken);
+        var turn = await slot.Turn.EnterAsync();
         var removing = range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, report.Epoch);
         // It was not refused, and waits for its turn.
         await _cluster.UntilAsync(() => Task.FromResult(slot.Checkpoints!.IsEnding));
@@ -161,7 +161,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
                 PromisedEpoch = new Epoch(report.Epoch.Value + 1),
             }
         );
-        slot.Turn.Release();
+        turn.Dispose();
 
         Assert.Equal((ErrorCode.Unavailable, Outcome.NotApplied), ((await removing)!.Code, (await removing)!.Outcome));
         Assert.Equal(report.Replica, _cluster.Service<NodeStorage>(follower).FindReplica(range.Id)?.Id);

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Drivers;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Jobs;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -51,7 +51,7 @@ public sealed class FailedTransferTests
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled())); // the better node lacks nothing
 
         // Without a back-off the leader would try in every fifth round.
-        var driver = cluster.Service<SupervisorDriver>(others[0]);
+        var driver = cluster.Service<Engine.Wiring.Node>(others[0]).Loops.OfType<SupervisorDriver>().Single();
         var enough = driver.Rounds + 12;
         await cluster.UntilAsync(() => Task.FromResult(driver.Rounds >= enough));
         Assert.True(range.Leads(others[0]), $"{range}");

@@ -1,10 +1,9 @@
-using GrainDb.Grains.Replicas;
+using GrainDb.Engine.Hosting;
+using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
-using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Replication;
 
@@ -14,7 +13,7 @@ public sealed class HeartbeatsTests
     public async Task WhatComesWhileCallsAreUnderWayGoesTogetherInTheNext()
     {
         var node = new FakeNode();
-        var heartbeats = new Heartbeats(() => node);
+        var heartbeats = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance);
         var calls = await OccupyAsync(node, heartbeats);
 
         var others = Enumerable
@@ -32,7 +31,7 @@ public sealed class HeartbeatsTests
     public async Task ACallThatTakesLongHoldsUpNobodyElse()
     {
         var node = new FakeNode();
-        var heartbeats = new Heartbeats(() => node);
+        var heartbeats = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance);
         var slow = heartbeats.SendAsync(new RangeId(1), Heartbeat(1));
         await node.NextCallAsync();
 
@@ -47,19 +46,19 @@ public sealed class HeartbeatsTests
     public async Task ANodeThatCannotBeCalledIsSilentForAllItsReplicas()
     {
         var node = new FakeNode();
-        var heartbeats = new Heartbeats(() => node);
+        var heartbeats = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance);
         var first = heartbeats.SendAsync(new RangeId(1), Heartbeat(1));
         (await node.NextCallAsync()).Fail(new TimeoutException());
 
         Assert.Null(await first);
-        Assert.Null(await new Heartbeats(() => null).SendAsync(new RangeId(1), Heartbeat(1)));
+        Assert.Null(await new Heartbeats(_ => null, PoolScheduler.Instance).SendAsync(new RangeId(1), Heartbeat(1)));
     }
 
     [Fact]
     public async Task AfterAFailureTheNextOnesAreSent()
     {
         var node = new FakeNode();
-        var heartbeats = new Heartbeats(() => node);
+        var heartbeats = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance);
         var failed = heartbeats.SendAsync(new RangeId(1), Heartbeat(1));
         (await node.NextCallAsync()).Fail(new TimeoutException());
         await failed;
@@ -74,7 +73,7 @@ public sealed class HeartbeatsTests
     public async Task AnswersThatAreNotOneForEachAreNone()
     {
         var node = new FakeNode();
-        var sent = new Heartbeats(() => node).SendAsync(new RangeId(1), Heartbeat(1));
+        var sent = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance).SendAsync(new RangeId(1), Heartbeat(1));
 
         (await node.NextCallAsync()).Answer(count: 0);
 
@@ -85,7 +84,7 @@ public sealed class HeartbeatsTests
     public async Task ACallHasABound()
     {
         var node = new FakeNode();
-        var heartbeats = new Heartbeats(() => node);
+        var heartbeats = new Heartbeats(node.HeartbeatAsync, PoolScheduler.Instance);
         var sent = new List<Task<AppendAnswer?>>();
         var calls = await OccupyAsync(node, heartbeats);
 
@@ -146,7 +145,7 @@ public sealed class HeartbeatsTests
         public void Fail(Exception exception) => _answer.SetException(exception);
     }
 
-    private sealed class FakeNode : INodeGrain
+    private sealed class FakeNode
     {
         private readonly System.Threading.Channels.Channel<Call> _arrived =
             System.Threading.Channels.Channel.CreateUnbounded<Call>();
@@ -163,32 +162,5 @@ public sealed class HeartbeatsTests
             _arrived.Writer.TryWrite(call);
             return call.Result;
         }
-
-        public Task<Failure?> CreateReplicasAsync(ReplicaCreation creation) => throw new NotSupportedException();
-
-        public Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch) =>
-            throw new NotSupportedException();
-
-        public Task<MetaReplicaOffer> OfferMetaReplicaAsync(Guid former) => throw new NotSupportedException();
-
-        public Task<MetaKnowledge> GetMetaKnowledgeAsync() => throw new NotSupportedException();
-
-        public Task RetireReplicasAsync(RangeId[] ranges) => throw new NotSupportedException();
-
-        public Task<TransactionMemories> FindTransactionAsync(TransactionId transaction) =>
-            throw new NotSupportedException();
-
-        public Task<TransactionMemories> FenceTransactionAsync(TransactionId transaction) =>
-            throw new NotSupportedException();
-
-        public Task<HintAnswer> StoreHintAsync(Hint hint) => throw new NotSupportedException();
-
-        public Task<CloseHintsAnswer> CloseHintsAsync(CloseHintsRequest request) => throw new NotSupportedException();
-
-        public Task<NodeConflicts> GetConflictsAsync(ConflictQuery query) => throw new NotSupportedException();
-
-        public Task NoteStoppingAsync(string node) => throw new NotSupportedException();
-
-        public Task<NodeReport> ReportAsync() => throw new NotSupportedException();
     }
 }

@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Drivers;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Replication;
@@ -19,7 +19,7 @@ public sealed class ReturnedNodesTests
         await RestartBestAsync(cluster, range);
         await range.UntilWrittenAsync(best, "key", "through it");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled(range.Order)));
-        var driver = cluster.Service<SupervisorDriver>(range.Order[1]);
+        var driver = cluster.Service<Engine.Wiring.Node>(range.Order[1]).Loops.OfType<SupervisorDriver>().Single();
         var enough = driver.Rounds + 12; // a leader may hand over in every fifth round
         await cluster.UntilAsync(() => Task.FromResult(driver.Rounds >= enough));
         Assert.False(range.Leads(best));
@@ -38,7 +38,7 @@ public sealed class ReturnedNodesTests
         var host = range.Host(best);
         host.Freeze(range.Id, Timeout.InfiniteTimeSpan); // so that no heartbeat opens it again
         await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
-        using (await host.FindSlot(range.Id)!.EnterAsync()) // opening needs this turn
+        using (await host.FindSlot(range.Id)!.Turn.EnterAsync()) // opening needs this turn
             await range.UntilWrittenAsync(best, "key", "through it");
     }
 
@@ -52,7 +52,7 @@ public sealed class ReturnedNodesTests
 
         // Its leadership ends with that, and the followers miss nobody. A request asks it first.
         await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
-        using (await host.FindSlot(range.Id)!.EnterAsync())
+        using (await host.FindSlot(range.Id)!.Turn.EnterAsync())
             Assert.Null((await cluster.PutAsync(range.Order[1], range.Keyspace, "key", "through another")).Failure);
     }
 

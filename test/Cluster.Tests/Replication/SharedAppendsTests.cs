@@ -60,7 +60,7 @@ public sealed class SharedAppendsTests
         await OccupyAsync();
         var behind = SendAsync(2);
 
-        _time.Advance(SharedAppends.Patience);
+        _time.Advance(SharedAppends.AnswerTimeout);
         (await NextAsync(1)).Answer();
 
         Assert.NotNull(await behind);

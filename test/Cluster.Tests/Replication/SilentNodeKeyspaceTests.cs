@@ -1,5 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Keys;
@@ -67,7 +68,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         var meta = Cluster.Service<MetaRequests>(1);
         var view = await meta.RefreshAsync(Token);
         var map = view.FindKeyspace("going")!;
-        await Cluster.Service<KeyspaceReplicas>(1).RetireAsync(view, map, Token);
+        await ReplicasFrom(1).RetireAsync(view, map, Token);
         var deleting = Cluster.Keyspaces(0).DeleteAsync("going", Token);
         await Cluster.UntilAsync(() =>
             Task.FromResult(Cluster.Service<CatalogCache>(0).Current!.FindKeyspace("going")!.IsGoing)
@@ -107,7 +108,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         var view = await Cluster.Service<MetaRequests>(0).RefreshAsync(Token);
         _nodes.Silence(2);
 
-        var retiring = Cluster.Service<KeyspaceReplicas>(0).RetireAsync(view, view.FindKeyspace("going")!, Token);
+        var retiring = ReplicasFrom(0).RetireAsync(view, view.FindKeyspace("going")!, Token);
 
         await Task.WhenAny(retiring).WaitAsync(Hanging.Limit, Token);
         await Assert.ThrowsAsync<TimeoutException>(() => retiring);
@@ -124,7 +125,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
         var view = await Cluster.Service<MetaRequests>(outsider).RefreshAsync(Token);
         _nodes.Network.Cut($"Silo_{leader}", $"Silo_{outsider}", CutKind.BlackHole);
 
-        await Cluster.Service<KeyspaceReplicas>(outsider).RetireAsync(view, view.FindKeyspace("going")!, Token);
+        await ReplicasFrom(outsider).RetireAsync(view, view.FindKeyspace("going")!, Token);
 
         Assert.False(range.Leads(leader));
         var write = new KeyWrite("key"u8.ToArray(), WriteKind.Put, "after"u8.ToArray(), "", default, null);
@@ -164,4 +165,6 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
                 ? new TaskCompletionSource().Task
                 : context.Invoke();
     }
+
+    private KeyspaceReplicas ReplicasFrom(int node) => new(Cluster.Service<INodes>(node), TimeProvider.System);
 }

@@ -1,8 +1,8 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -104,7 +104,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         await cluster.UntilAsync(async () =>
         {
             foreach (var node in nodes)
-                turns.Add(await Host(node).FindSlot(Id)!.EnterAsync());
+                turns.Add(await Host(node).FindSlot(Id)!.Turn.EnterAsync());
             found = candidates.Where(Leads).Select(LeaderOn).FirstOrDefault();
             if (found is { } leader && Array.TrueForAll(nodes, other => Report(other)?.Epoch == leader.Epoch))
                 return true;
@@ -124,7 +124,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
             foreach (var node in Order)
             {
                 await ReleaseAsync(node);
-                turns.Add(await Host(node).FindSlot(Id)!.EnterAsync());
+                turns.Add(await Host(node).FindSlot(Id)!.Turn.EnterAsync());
             }
 
             if (Array.TrueForAll(Order, node => LeaderOn(node) is null))

@@ -1,7 +1,8 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
 

@@ -1,9 +1,8 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -27,10 +26,7 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
             _network,
             buriesFast: true,
             (_, services) =>
-                services.AddSingleton<ITransactionRecovery>(provider => new GatedRecovery(
-                    provider.GetRequiredService<RecoveryReports>(),
-                    () => _recovers
-                ))
+                services.Tap(taps => taps with { Recovery = reports => new GatedRecovery(reports, () => _recovers) })
         );
 
     public async ValueTask DisposeAsync()
@@ -77,7 +73,7 @@ public sealed class KeyspaceDeletionTests : IAsyncLifetime
     /// <summary>
     /// Keeps leaders from finishing a commit by themselves, as they do after an election or some seconds.
     /// </summary>
-    private sealed class GatedRecovery(RecoveryReports reports, Func<bool> isOpen) : ITransactionRecovery
+    private sealed class GatedRecovery(ITransactionRecovery reports, Func<bool> isOpen) : ITransactionRecovery
     {
         public void Recover(TransactionId transaction, RangeId[] participants, Timestamp deadline, Timestamp prepared)
         {

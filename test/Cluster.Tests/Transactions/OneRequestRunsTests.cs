@@ -7,7 +7,6 @@ using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -188,7 +187,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         _context = _context with
         {
             Time = _ranges.Time,
-            Resolutions = new NodeResolutions((TransactionRanges)_context.Ranges, _ranges.Time),
+            Resolutions = _ranges.ResolutionsOf((TransactionRanges)_context.Ranges),
         };
         var (later, repetitions) = (new RangeId(9), 0);
         _ranges.Leader(later).Transacts = request =>

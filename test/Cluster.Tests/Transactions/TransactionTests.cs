@@ -136,7 +136,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         var request = new TransactRequest { Writes = [_client.Increment("n", 1)] };
 
         var result = await _cluster
-            .Service<Grains.Transactions.SystemTransactions>(0)
+            .Service<SystemTransactions>(0)
             .TransactAsync(request, GrainDbCluster.Timeout, CancellationToken.None);
 
         Assert.Null(result.Failure);

@@ -1,8 +1,7 @@
 using System.Text;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Simulation.Clients;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -18,11 +17,11 @@ internal sealed class ExpiringClient
     public const string Keeps = "keeps";
 
     private const int KeysPerWrite = 4;
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMilliseconds(300);
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
-    private readonly NetworkClock _clock;
+    private readonly NodeClock _clock;
     private readonly Random _random;
 
     public ExpiringClient(SimulatedCluster cluster)
@@ -30,7 +29,7 @@ internal sealed class ExpiringClient
         _cluster = cluster;
         _random = cluster.World.NewRandom("expiring");
         _process = new SimulatedProcess(cluster.World, "expiring", _random);
-        _clock = new NetworkClock(_process);
+        _clock = new NodeClock(_process, new(), _random);
         cluster.Network.Attach(_process);
         _process.Start(WorkAsync);
     }
@@ -40,8 +39,8 @@ internal sealed class ExpiringClient
         while (_cluster.AreClientsWorking)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(1, 150)), _clock);
-            if (_cluster.Keys.Count > 0 && _cluster.AreClientsWorking)
-                await WriteAsync(_cluster.Keys.ElementAt(_random.Next(Math.Min(_cluster.Keys.Count, 8))));
+            if (_cluster.Data.Keys.Count > 0 && _cluster.AreClientsWorking)
+                await WriteAsync(_cluster.Data.Keys.ElementAt(_random.Next(Math.Min(_cluster.Data.Keys.Count, 8))));
         }
     }
 
@@ -52,24 +51,21 @@ internal sealed class ExpiringClient
         [
             .. Enumerable.Range(0, KeysPerWrite).Select(number => Draw($"{neighbour}~{number}", timeToLive)),
         ];
-        var (range, descriptor) = _cluster.Catalog.Map.At(writes[0].Key.Span);
-        var node = range.Director.Placed ?? _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+        var range = _cluster.Data.RangeOf(neighbour);
+        var node = range.Director.Placed ?? _cluster.Machines[_random.Next(_cluster.Machines.Length)];
         await _cluster.Network.CallAsync(
             _process,
             node.Name,
             $"expiring keys beside {neighbour}",
-            async () =>
-                node.LeadersOf(range) is [.., var leader]
-                    ? await leader.WriteAsync(new RangeWrite(writes, descriptor.Generation))
-                    : WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
-            Patience,
+            () => node.Program.LeaderOf(range.Id).WriteAsync(new RangeWrite(writes, range.Descriptor.Generation)),
+            CallTimeout,
             mayRepeat: false
         );
     }
 
     private KeyWrite Draw(string key, TimeSpan timeToLive)
     {
-        _cluster.ExpiringKeys.Add(key);
+        _cluster.Data.ExpiringKeys.Add(key);
         var put = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Put, "v"u8.ToArray(), "", default, null);
         return _random.Next(8) switch
         {

@@ -29,7 +29,7 @@ internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, R
                 yield return $"feed: {which} has two positions";
         }
 
-        foreach (var (which, wanted) in cluster.Keys.Concat(cluster.ExpiringKeys).SelectMany(EventsOf))
+        foreach (var (which, wanted) in cluster.Data.Keys.Concat(cluster.Data.ExpiringKeys).SelectMany(EventsOf))
         {
             if (!given.Remove(which, out var content))
             {
@@ -46,14 +46,14 @@ internal sealed class FeedJudge(SimulatedCluster cluster, Func<SimulatedRange, R
             yield return $"feed: {which} was given, and never happened";
     }
 
-    private static Content ContentOf(RangeChange change) =>
+    private static Content ContentOf(FeedChange change) =>
         new(change.Deleted, change.Previous, change.ExpiresAt, Encoding.Latin1.GetString(change.Value.Span));
 
     /// <summary>Returns what a feed must give for a key, also in the future.</summary>
     private IEnumerable<(Event, Content)> EventsOf(string key)
     {
         var versions = new List<MvccVersion>();
-        SimulatedRuns.History(replicas(cluster.RangeOf(key)), Encoding.UTF8.GetBytes(key), versions);
+        SimulatedRuns.History(replicas(cluster.Data.RangeOf(key)), Encoding.UTF8.GetBytes(key), versions);
         var (live, expiresAt) = (Timestamp.Zero, Timestamp.Zero);
         foreach (var version in versions.OrderBy(version => version.Timestamp))
         {

@@ -1,110 +1,82 @@
-using GrainDb.Engine.Changes;
+using System.Text;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
-using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Changes;
 
 /// <summary>
-/// Reads everything that changes in all ranges of the clients' keys, from the beginning, and notes what it is given.
-/// Now and then it begins again behind an earlier position, as one does that was lost: what comes again has the same
-/// position, by which it is known.
+/// Follows the clients' keyspace on one node for a while, and then on another. Now and then it goes on from an earlier
+/// position, as one does that was lost: what comes again must have the same position.
 /// </summary>
-internal sealed class FeedReader
+internal sealed class FeedReader(SimulatedCluster cluster, int number)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Stay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(300);
 
-    private readonly SimulatedCluster _cluster;
-    private readonly SimulatedProcess _process;
-    private readonly NetworkClock _clock;
-    private readonly Random _random;
-    private readonly Dictionary<FeedPosition, RangeChange> _given = [];
-    private RangeMap _map;
-
-    public FeedReader(SimulatedCluster cluster, int number)
-    {
-        _cluster = cluster;
-        _map = cluster.Catalog.Map;
-        var name = $"feed{number}";
-        _random = cluster.World.NewRandom(name);
-        _process = new SimulatedProcess(cluster.World, name, _random);
-        _clock = new NetworkClock(_process);
-        cluster.Network.Attach(_process);
-        _process.Start(RunAsync);
-    }
+    private readonly ClientProcess _process = new(cluster, $"feed{number}");
+    private readonly Dictionary<FeedPosition, FeedChange> _given = [];
+    private bool _stops;
 
     /// <summary>Everything at or below it was given.</summary>
     public Timestamp CompleteUpTo { get; private set; }
 
     /// <summary>What was given, once each.</summary>
-    public IReadOnlyCollection<RangeChange> Given => _given.Values;
+    public IReadOnlyCollection<FeedChange> Given => _given.Values;
+
+    public void Start() => _process.Start(RunAsync);
+
+    public void Stop() => _stops = true;
+
+    private static async ValueTask<Visit> FollowAsync(NodeProcess node, FeedPosition position)
+    {
+        var (budget, changes) = (new TimeBudget(node.Time, Stay), new List<FeedChange>());
+        var query = new ChangeFeedQuery(DataKeyspace.Name, Prefix: default, position, IsConnected: true);
+        await using var stream = (await node.Requests.Feeds.OpenAsync(query, Stay, CancellationToken.None)).Stream;
+        while (stream is not null && !budget.IsOver)
+        {
+            var batch = await stream.NextAsync(Wait, CancellationToken.None);
+            changes.AddRange(batch.Changes);
+            position = batch.Position;
+            if (batch.End is not null)
+                break;
+        }
+
+        return new(changes, position);
+    }
 
     private async Task RunAsync()
     {
-        var noted = default(FeedPosition);
-        while (true)
+        var position = new FeedPosition(cluster.Data.Map.Keyspace.CreatedAt, Delivered: 0, Incarnation: 0);
+        FeedChange? last = null;
+        for (; !_stops; await _process.PauseUpToAsync(0.1))
         {
-            var map = _map;
-            var merger = new ChangeMerger(noted, map.All.Count);
-            RangeChange? last = null;
-            for (var rounds = 1 + _random.Next(60); rounds > 0 && map == _map; rounds--)
+            var from = position;
+            if (
+                await _process.CallAsync(_process.AnyNode(), "watch", Stay * 3, node => FollowAsync(node, from))
+                is not { } visit
+            )
+                continue;
+            foreach (var change in visit.Changes)
             {
-                await Task.WhenAll(
-                    Enumerable.Range(0, map.All.Count).Select(source => AskAsync(merger, source, map.All[source]))
-                );
-                foreach (var (position, change) in merger.Take(1 + _random.Next(40), ChangeLimits.MaxBytesPerAnswer))
-                {
-                    Note(position, change, last);
-                    last = change;
-                }
+                Note(change, last);
+                last = change;
+            }
 
-                CompleteUpTo = Timestamp.Later(CompleteUpTo, merger.Position.CompleteUpTo);
-                if (_random.Next(3) == 0)
-                    noted = merger.Position;
-                await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(40)), _clock);
+            position = visit.Position;
+            CompleteUpTo = Timestamp.Later(CompleteUpTo, position.CompleteUpTo);
+            if (visit.Changes.Count > 0 && _process.Random.Next(3) == 0)
+            {
+                last = _process.Any([.. visit.Changes]);
+                position = last.Value.Position;
             }
         }
     }
 
-    private async Task AskAsync(ChangeMerger merger, int source, MappedRange asked)
-    {
-        var range = asked.Range;
-        var node =
-            range.Director.Placed is { } placed && _random.Next(8) != 0
-                ? placed
-                : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
-        var request = new RangeChanges
-        {
-            After = merger.FrontierOf(source),
-            ExpiredKey = merger.ExpiredKeyOf(source),
-            WithExpiries = true,
-            Generation = asked.Descriptor.Generation,
-            MaxChanges = 1 + _random.Next(_cluster.ExpiringKeys.Count > 0 && _random.Next(3) == 0 ? 2 : 20),
-            Wait = LongestWait * _random.NextDouble(),
-            AtLeast = merger.HighestWaiting > merger.FrontierOf(source) ? merger.HighestWaiting : Timestamp.Max,
-        };
-        var answer = await _cluster.Network.CallAsync(
-            _process,
-            node.Name,
-            _cluster.World.Trace.IsOn ? $"changes of {range.Descriptor.Id} after {request.After}" : "",
-            async () =>
-                node.LeadersOf(range) is [.., var leader]
-                    ? await leader.ChangesAsync(request, CancellationToken.None)
-                    : RangeChangesResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
-            Patience,
-            mayRepeat: false
-        );
-        if (answer is { Failure: null })
-            merger.Add(source, answer);
-        else if (answer is { Failure.Code: ErrorCode.RangeMoved })
-            _map = _cluster.Catalog.Map;
-    }
-
-    private void Note(FeedPosition position, RangeChange change, RangeChange? last)
+    private void Note(FeedChange change, FeedChange? last)
     {
         if (
             last is { } before
@@ -112,15 +84,17 @@ internal sealed class FeedReader
                 (before.Version, !before.IsExpiry, before.Key.Span.SequenceCompareTo(change.Key.Span))
             ) <= 0
         )
-            _cluster.World.Fail($"feed: {Describe(change)} comes behind {Describe(before)}");
+            cluster.World.Fail($"feed: {Describe(change)} comes behind {Describe(before)}");
         if (
-            !_given.TryAdd(position, change)
-            && _given[position] is var again
+            !_given.TryAdd(change.Position, change)
+            && _given[change.Position] is var again
             && (again.Version != change.Version || !again.Key.Span.SequenceEqual(change.Key.Span))
         )
-            _cluster.World.Fail($"feed: {position} was {Describe(again)}, and is {Describe(change)}");
+            cluster.World.Fail($"feed: {change.Position} was {Describe(again)}, and is {Describe(change)}");
     }
 
-    private static string Describe(RangeChange change) =>
-        $"{System.Text.Encoding.UTF8.GetString(change.Key.Span)} at {change.Version}";
+    private static string Describe(FeedChange change) =>
+        $"{Encoding.UTF8.GetString(change.Key.Span)} at {change.Version}";
+
+    private sealed record Visit(List<FeedChange> Changes, FeedPosition Position);
 }

@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Mvcc;
-using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
@@ -13,7 +13,7 @@ namespace GrainDb.Simulation.Checks;
 
 /// <summary>
 /// What must hold at every moment, looked at after every event of the node that it is about: what one replica applied
-/// every other one applies too, at the same LSN (committed is final); one leader per epoch; no record of an epoch above
+/// every other one applies too, at the same LSN (committed is final); no record of an epoch above
 /// the promise; closed time never goes back; replicas that applied equally far hold the same; what is known to be
 /// decided has no intents any more; what is settled is carried out everywhere.
 /// </summary>
@@ -24,8 +24,8 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
 
     private readonly Dictionary<ulong, Applied> _applied = [];
     private readonly Dictionary<ulong, (string State, string Who)> _states = [];
-    private readonly Dictionary<Epoch, Candidate> _leaders = [];
     private readonly Dictionary<ReplicaAcceptor, Progress> _progress = [];
+    private readonly Dictionary<Guid, Epoch> _promised = [];
     private int _changes;
 
     private readonly record struct Applied(Epoch Epoch, Timestamp Timestamp, byte Type, int Hash, string Who)
@@ -41,43 +41,38 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
         public Timestamp Closed { get; set; }
     }
 
-    /// <summary>Epochs in which somebody led.</summary>
-    public int Epochs => _leaders.Count;
-
-    /// <summary>Whether it came so far that it serves.</summary>
-    public bool HasServed(RangeLeader leader) => _leaders.GetValueOrDefault(leader.Epoch) == leader.Candidate;
-
-    /// <summary>Records that were committed.</summary>
-    public int Commits => _applied.Count;
-
-    /// <summary>The first record of a leader is committed.</summary>
-    public void OnLeading(RangeLeader leader)
+    public void After(Machine node)
     {
-        if (!_leaders.TryAdd(leader.Epoch, leader.Candidate))
-            cluster.World.Fail($"two leaders of epoch {leader.Epoch}: {_leaders[leader.Epoch]} and {leader.Candidate}");
+        if (node.ReplicaOf(range.Id) is not { } replica)
+            return;
+        if (!_progress.TryGetValue(replica, out var progress))
+            _progress.Add(replica, progress = new Progress());
+        if (replica.Replica.AppliedLsn != progress.Applied)
+            OnApplied(node, replica, progress);
+        if (replica.Replica.Log.LastEpoch > replica.Replica.Promise.PromisedEpoch)
+            cluster.World.Fail(
+                $"{node.Name} has a record of epoch {replica.Replica.Log.LastEpoch}, "
+                    + $"and promised no more than {replica.Replica.Promise.PromisedEpoch}"
+            );
+        if (!replica.IsRecovering)
+            CheckPromise(node, replica);
+        var closed = replica.Applier.Closed;
+        if (closed < progress.Closed)
+            cluster.World.Fail($"closed time goes back on {node.Name}: {progress.Closed}, then {closed}");
+        progress.Closed = closed;
     }
 
-    public void After(SimulatedNode node)
+    /// <summary>A promise outlives every crash. A replica that has lost one does not vote.</summary>
+    private void CheckPromise(Machine node, ReplicaAcceptor replica)
     {
-        foreach (var replica in node.ReplicasOf(range))
-        {
-            if (!_progress.TryGetValue(replica, out var progress))
-                _progress.Add(replica, progress = new Progress());
-            if (replica.Replica.AppliedLsn != progress.Applied)
-                OnApplied(node, replica, progress);
-            if (replica.Replica.Log.LastEpoch > replica.Replica.Promise.PromisedEpoch)
-                cluster.World.Fail(
-                    $"{node.Name} has a record of epoch {replica.Replica.Log.LastEpoch}, "
-                        + $"and promised no more than {replica.Replica.Promise.PromisedEpoch}"
-                );
-            var closed = replica.Applier.Closed;
-            if (closed < progress.Closed)
-                cluster.World.Fail($"closed time goes back on {node.Name}: {progress.Closed}, then {closed}");
-            progress.Closed = closed;
-        }
+        var (now, before) = (replica.Replica.Promise.PromisedEpoch, _promised.GetValueOrDefault(replica.Id));
+        if (now > before)
+            _promised[replica.Id] = now;
+        else if (now < before)
+            cluster.World.Fail($"{node.Name} votes although it has forgotten its promise of epoch {before}");
     }
 
-    private void OnApplied(SimulatedNode node, ReplicaAcceptor acceptor, Progress progress)
+    private void OnApplied(Machine node, ReplicaAcceptor acceptor, Progress progress)
     {
         var replica = acceptor.Replica;
         var from = progress.Applied.Next;
@@ -89,7 +84,7 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
         if (from <= replica.AppliedLsn)
         {
             foreach (var record in replica.Log.ReplayFrom(from).TakeWhile(record => record.Lsn <= replica.AppliedLsn))
-                Compare(node, record);
+                Compare(node, record, progress.Closed);
         }
 
         if (
@@ -99,12 +94,23 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
             { } orphan
         )
             cluster.World.Fail($"{node.Name} holds intents of transaction {orphan.Id}, and knows what became of it");
+        if (
+            replica.UnfinishedSplit is { Head: var split }
+            && !cluster.Checks.HasBeenLed(split.Right)
+            && split
+                .Voters.Voters.ExceptBy(
+                    replica.Configurations.At(replica.AppliedLsn).Members.Select(each => each.Node),
+                    each => each.Node
+                )
+                .Any()
+        )
+            cluster.World.Fail($"range {range.Id} has left a node on which it must still fill range {split.Right}");
         if (replica.IsLoaded && node.HasSoundRuns && node.IsUp && ++_changes % StateEvery == 0)
             CompareState(node, replica);
     }
 
     /// <summary>Whether a replica's state is that of every other one that came as far.</summary>
-    public void CompareState(SimulatedNode node, RangeReplica replica)
+    public void CompareState(Machine node, RangeReplica replica)
     {
         var state = State(replica);
         if (
@@ -121,7 +127,7 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
     {
         var text = new StringBuilder();
         var versions = new List<MvccVersion>();
-        foreach (var key in cluster.Keys)
+        foreach (var key in cluster.Data.Keys)
         {
             var bytes = Encoding.Latin1.GetBytes(key);
             if (
@@ -144,8 +150,10 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
         return text.ToString();
     }
 
-    private void Compare(SimulatedNode node, in WalRecord record)
+    private void Compare(Machine node, in WalRecord record, Timestamp closed)
     {
+        if (record.Type == RangeRecordType.Write && record.Timestamp <= closed)
+            cluster.World.Fail($"{node.Name} applies a write of {record.Timestamp}, and had closed {closed}");
         var hash = new HashCode();
         hash.AddBytes(record.Payload.Span);
         var applied = new Applied(record.Epoch, record.Timestamp, record.Type, hash.ToHashCode(), node.Name);
@@ -155,7 +163,7 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
             && !before.IsSame(applied)
         )
             cluster.World.Fail($"two records were applied as {record.Lsn}: {before}, then {applied}");
-        if (cluster.Settled.OnApplied(range.Descriptor.Id, record) is { } early)
+        if (cluster.Data.Settled.OnApplied(range.Id, record) is { } early)
             cluster.World.Fail(early);
     }
 }

@@ -1,10 +1,10 @@
 using System.Text;
-using GrainDb.Engine.Ranges;
 using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -17,7 +17,7 @@ namespace GrainDb.Simulation.Clients;
 /// </summary>
 internal sealed class BoundedClient
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMilliseconds(800);
     private static readonly int[] BoundsMs = [200, 400, 1000, 60_000];
 
     private readonly SimulatedCluster _cluster;
@@ -65,15 +65,17 @@ internal sealed class BoundedClient
 
     private async Task WorkAsync()
     {
-        var clock = new NetworkClock(_process);
+        var clock = new NodeClock(_process, new(), _random);
         while (_cluster.AreClientsWorking)
         {
             await Task.Delay(_random.Next(30) * TimeSpan.FromMilliseconds(1), clock);
-            var key = _cluster.Areas[_random.Next(_cluster.Areas.Count)].Key(_random.Next(_cluster.Profile.Keys));
-            var range = _cluster.RangeOf(key);
+            var key = _cluster
+                .Data.Areas[_random.Next(_cluster.Data.Areas.Count)]
+                .Key(_random.Next(_cluster.Profile.Keys));
+            var range = _cluster.Data.RangeOf(key);
             List<ReplicaDescriptor> replicas =
             [
-                .. _cluster.Readers!.Of(range),
+                .. range.Descriptor.Readers ?? [],
                 .. range.Director.Serving?.Configuration.Voters.Take(1) ?? [],
             ];
             if (replicas.Count > 0)
@@ -84,7 +86,7 @@ internal sealed class BoundedClient
     private async Task ReadAsync(string key, SimulatedRange range, ReplicaDescriptor replica)
     {
         var bound = TimeSpan.FromMilliseconds(BoundsMs[_random.Next(BoundsMs.Length)]);
-        var operation = _cluster.History.Invoke(
+        var operation = _cluster.Data.History.Invoke(
             new Operation
             {
                 Client = _process.Name,
@@ -100,7 +102,14 @@ internal sealed class BoundedClient
         };
         var (servedAt, known) = (0L, range.Descriptor);
         if (
-            await _cluster.Network.CallAsync(_process, replica.Node, $"{operation}", Serve, Patience, mayRepeat: false)
+            await _cluster.Network.CallAsync(
+                _process,
+                replica.Node,
+                $"{operation}",
+                Serve,
+                CallTimeout,
+                mayRepeat: false
+            )
             is not { Failure: null } result
         )
             return;
@@ -117,20 +126,15 @@ internal sealed class BoundedClient
             AnsweredBy = replica.Node,
             Returned = _cluster.World.Now,
         };
-        _cluster.History.Return(operation);
+        _cluster.Data.History.Return(operation);
         _promises.Add((operation, known, servedAt - result.Staleness.GetValueOrDefault().Ticks));
         AtReaders += result.ServedBy!.Role == ReplicaRole.Reader ? 1 : 0;
 
         ValueTask<ReadResult> Serve()
         {
-            var node = _cluster.Node(replica.Node);
-            if (
-                node.Find(replica.Id) is not { } acceptor
-                || node.Map.Find(range.Descriptor.Id)?.Descriptor is not { } descriptor
-            )
-                return new(ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here")));
-            (servedAt, known) = (_cluster.World.Now, descriptor with { Readers = [.. _cluster.Readers!.Of(range)] });
-            return new FollowerReader(acceptor, known, range.Partitioning, node.Name, "local").ReadAsync(request);
+            var node = _cluster.MachineOf(replica.Node);
+            (servedAt, known) = (_cluster.World.Now, node.Program.Catalog.Find(range.Id) ?? known);
+            return node.Program.Node.Reads.ReadAsync(range.Id, request);
         }
     }
 }

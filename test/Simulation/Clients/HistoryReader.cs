@@ -3,6 +3,7 @@ using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Transactions;
@@ -16,11 +17,11 @@ namespace GrainDb.Simulation.Clients;
 internal sealed class HistoryReader
 {
     private const int PageVersions = 8;
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMilliseconds(800);
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
-    private readonly NetworkClock _clock;
+    private readonly NodeClock _clock;
     private readonly Random _random;
     private readonly List<(string Key, long Invoked, List<Timestamp> Versions)> _pages = [];
 
@@ -29,7 +30,7 @@ internal sealed class HistoryReader
         _cluster = cluster;
         _random = cluster.World.NewRandom("historian");
         _process = new SimulatedProcess(cluster.World, "historian", _random);
-        _clock = new NetworkClock(_process);
+        _clock = new NodeClock(_process, new(), _random);
         cluster.Network.Attach(_process);
         _process.Start(WorkAsync);
     }
@@ -55,9 +56,9 @@ internal sealed class HistoryReader
         {
             await Task.Delay(_cluster.Profile.ThinkTime * (2 * _random.NextDouble()), _clock);
             var keys =
-                _cluster.Recorder.Finished is [.., { Written.Count: > 0 } last] && _random.Next(4) != 0
+                _cluster.Data.Recorder.Finished is [.., { Written.Count: > 0 } last] && _random.Next(4) != 0
                     ? last.Written
-                    : _cluster.Keys;
+                    : _cluster.Data.Keys;
             if (keys.Count > 0)
                 await ReadAsync(keys.ElementAt(_random.Next(keys.Count)));
         }
@@ -66,21 +67,21 @@ internal sealed class HistoryReader
     private async Task ReadAsync(string key)
     {
         var bytes = Encoding.UTF8.GetBytes(key);
-        var (range, descriptor) = _cluster.Catalog.Map.At(bytes);
+        var range = _cluster.Data.RangeOf(key);
         var node =
             range.Director.Placed is { } placed && _random.Next(8) != 0
                 ? placed
-                : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+                : _cluster.Machines[_random.Next(_cluster.Machines.Length)];
         var invoked = _cluster.World.Now;
         var answer = await _cluster.Network.CallAsync(
             _process,
             node.Name,
             $"history of {key}",
-            async () =>
-                node.LeadersOf(range) is [var leader, ..]
-                    ? await leader.HistoryAsync(new RangeHistory(bytes, descriptor.Generation) { Limit = PageVersions })
-                    : HistoryResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
-            Patience,
+            () =>
+                node
+                    .Program.LeaderOf(range.Id)
+                    .HistoryAsync(new RangeHistory(bytes, range.Descriptor.Generation) { Limit = PageVersions }),
+            CallTimeout,
             mayRepeat: false
         );
         if (answer is { Failure: null })

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
@@ -13,14 +13,13 @@ using GrainDb.Simulation.Core;
 namespace GrainDb.Simulation.Clients;
 
 /// <summary>
-/// One client of single keys: an operation, its answer, a pause, the next one. It routes as a node does: to where the
-/// leader was seen last, elsewhere when that is not it, and it sends again what certainly did not happen. Most writes
-/// have an id, and are also repeated without an answer.
+/// An adversary of leaders, with single keys. It calls them directly, as nodes with old views and slow sockets could:
+/// at former leaders, with old generations, and with attempts that arrive after their repetitions.
 /// </summary>
 internal sealed class SimulatedClient
 {
     private const int MaxAttempts = 6;
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan LatestRepetition = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(30);
 
@@ -30,13 +29,13 @@ internal sealed class SimulatedClient
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
-    private readonly NetworkClock _clock;
+    private readonly NodeClock _clock;
     private readonly Random _random;
     private readonly Dictionary<string, SeenState> _seen = [];
     private readonly List<Timestamp> _snapshots = [];
     private readonly bool _staysWhereAnswered;
-    private readonly Dictionary<SimulatedRange, SimulatedNode?> _answered = [];
-    private RangeMap _map;
+    private readonly Dictionary<SimulatedRange, Machine?> _answered = [];
+    private KeyspaceMap _map;
     private Timestamp _session;
     private int _values;
     private WriteId _lastId;
@@ -44,11 +43,11 @@ internal sealed class SimulatedClient
     public SimulatedClient(SimulatedCluster cluster, int number)
     {
         _cluster = cluster;
-        _map = cluster.Catalog.Map;
+        _map = cluster.Data.Map;
         var name = $"client{number}";
         _random = cluster.World.NewRandom(name);
         _process = new SimulatedProcess(cluster.World, name, _random);
-        _clock = new NetworkClock(_process);
+        _clock = new NodeClock(_process, new(), _random);
         _lastId = new WriteId(Timestamp.Zero, (ulong)number);
         _staysWhereAnswered = number % 2 == 0;
         cluster.Network.Attach(_process);
@@ -69,7 +68,9 @@ internal sealed class SimulatedClient
         while (_cluster.AreClientsWorking)
         {
             await Task.Delay(_cluster.Profile.ThinkTime * (2 * _random.NextDouble()), _clock);
-            var area = _cluster.Areas is [var only] ? only : _cluster.Areas[_random.Next(_cluster.Areas.Count)];
+            var area = _cluster.Data.Areas is [var only]
+                ? only
+                : _cluster.Data.Areas[_random.Next(_cluster.Data.Areas.Count)];
             var key = area.Key(_random.Next(_cluster.Profile.Keys));
             await (_random.NextDouble() < _cluster.Profile.ReadShare ? ReadAsync(key) : WriteAsync(key));
         }
@@ -107,9 +108,9 @@ internal sealed class SimulatedClient
     {
         var value =
             kind != OperationKind.Put ? null
-            : _cluster.Profile.HasTransactions ? _cluster.Recorder.NextValue()
+            : _cluster.Profile.HasTransactions ? _cluster.Data.Recorder.NextValue()
             : string.Create(CultureInfo.InvariantCulture, $"{_process.Name}-{++_values}");
-        var operation = _cluster.History.Invoke(
+        var operation = _cluster.Data.History.Invoke(
             new Operation
             {
                 Client = _process.Name,
@@ -136,7 +137,7 @@ internal sealed class SimulatedClient
         var attempts = new WriteAttempts(_random.Next(4) == 0 ? WriteId.None : NewId(), HasKey: false);
         for (var attempt = 1; ; attempt++)
         {
-            var (range, descriptor) = _map.At(write.Key.Span);
+            var (range, descriptor) = At(write.Key.Span);
             var node = Route(range, attempt);
             var sent = request with
             {
@@ -213,12 +214,7 @@ internal sealed class SimulatedClient
     /// Gives an attempt up, as a node does when its leader is silent. Either it arrives at once, and only its answer is
     /// missed. Or it lies in a socket for a while, and then reaches whoever leads, perhaps after its repetition.
     /// </summary>
-    private async Task<WriteResult?> GiveUpAsync(
-        RangeWrite request,
-        SimulatedRange range,
-        SimulatedNode node,
-        string what
-    )
+    private async Task<WriteResult?> GiveUpAsync(RangeWrite request, SimulatedRange range, Machine node, string what)
     {
         var isLate = _random.Next(2) == 0;
         _process.Start(async () =>
@@ -229,15 +225,15 @@ internal sealed class SimulatedClient
                 leader.WriteAsync(request)
             );
         });
-        await Task.Delay(Patience * Math.Pow(_random.NextDouble(), 3), _clock);
+        await Task.Delay(CallTimeout * Math.Pow(_random.NextDouble(), 3), _clock);
         return null;
     }
 
     /// <summary>A write that is sent again, under one idempotency key, until somebody says what became of it.</summary>
     private async Task RepeatedWriteAsync(string key)
     {
-        var value = _cluster.Recorder.NextValue();
-        var operation = _cluster.History.Invoke(
+        var value = _cluster.Data.Recorder.NextValue();
+        var operation = _cluster.Data.History.Invoke(
             new Operation
             {
                 Client = _process.Name,
@@ -256,13 +252,13 @@ internal sealed class SimulatedClient
             null
         );
         var isTight = _cluster.Profile.Idempotency.IsTight;
-        var stamp = _cluster.Recorder.NewStamp();
+        var stamp = _cluster.Data.Recorder.NewStamp();
         if (isTight)
             stamp = stamp with { Answer = new byte[_random.Next(200)], Scope = (uint)_random.Next(3) };
         var request = new RangeWrite([write], Generation: 0) { Idempotency = stamp };
         for (var attempt = 1; attempt <= MaxAttempts; attempt++)
         {
-            var (range, descriptor) = _map.At(write.Key.Span);
+            var (range, descriptor) = At(write.Key.Span);
             var node = Route(range, attempt);
             var result = await CallAsync(range, node, $"{operation} once", leader =>
                 leader.WriteAsync(request with { Generation = descriptor.Generation })
@@ -298,7 +294,7 @@ internal sealed class SimulatedClient
         do
         {
             await Task.Delay(LatestRepetition * _random.NextDouble(), _clock);
-            var (range, descriptor) = _map.At(request.Writes[0].Key.Span);
+            var (range, descriptor) = At(request.Writes[0].Key.Span);
             result = await CallAsync(range, Route(range, attempt: 1), "repetition", leader =>
                 leader.WriteAsync(request with { Generation = descriptor.Generation })
             );
@@ -315,7 +311,7 @@ internal sealed class SimulatedClient
     private async Task ReadAsync(string key, bool atLeader, Timestamp asOf)
     {
         var isStale = !atLeader || !asOf.IsZero;
-        var operation = _cluster.History.Invoke(
+        var operation = _cluster.Data.History.Invoke(
             new Operation
             {
                 Client = _process.Name,
@@ -338,17 +334,17 @@ internal sealed class SimulatedClient
         };
         for (var attempt = 1; ; attempt++)
         {
-            var (range, descriptor) = _map.At(read.Key.Span);
+            var (range, descriptor) = At(read.Key.Span);
             var request = read with { Generation = descriptor.Generation };
-            var node = atLeader ? Route(range, attempt) : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+            var node = atLeader ? Route(range, attempt) : _cluster.Machines[_random.Next(_cluster.Machines.Length)];
             var result = atLeader
                 ? await CallAsync(range, node, $"{operation}", leader => leader.ReadAsync(request))
                 : await _cluster.Network.CallAsync(
                     _process,
                     node.Name,
                     $"{operation}",
-                    () => ReadAtFollowerAsync(range, node, request),
-                    Patience,
+                    () => node.Program.Node.Reads.ReadAsync(range.Id, request),
+                    CallTimeout,
                     mayRepeat: false
                 );
             if (atLeader)
@@ -390,29 +386,17 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>Reads at a follower, whose node may know the ranges as they were before, or after.</summary>
-    public static async ValueTask<ReadResult> ReadAtFollowerAsync(
-        SimulatedRange range,
-        SimulatedNode node,
-        RangeRead request
-    ) =>
-        node.NewestOf(range) is { } replica && node.Map.Find(range.Descriptor.Id)?.Descriptor is { } descriptor
-            ? await new FollowerReader(replica, descriptor, KeyspacePartitioning.Range, node.Name, "local").ReadAsync(
-                request
-            )
-            : ReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no replica here"));
-
     /// <summary>
     /// After a refusal that may come from an old view of the ranges it takes a newer one, sooner or later.
     /// </summary>
     private void LookAgain(Failure? failure)
     {
-        if (failure is { Code: ErrorCode.RangeMoved } && _map != _cluster.Catalog.Map && _random.Next(3) != 0)
-            _map = _cluster.Catalog.Map;
+        if (failure is { Code: ErrorCode.RangeMoved } && _map != _cluster.Data.Map && _random.Next(3) != 0)
+            _map = _cluster.Data.Map;
     }
 
     /// <summary>Where it was answered last; then where a leader was placed; then anywhere.</summary>
-    private SimulatedNode Route(SimulatedRange range, int attempt)
+    private Machine Route(SimulatedRange range, int attempt)
     {
         if (
             attempt == 1
@@ -423,48 +407,35 @@ internal sealed class SimulatedClient
             return last;
         return attempt <= 3 && range.Director.Placed is { } placed && _random.Next(8) != 0
             ? placed
-            : _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+            : _cluster.Machines[_random.Next(_cluster.Machines.Length)];
     }
 
     private Task<TResult?> CallAsync<TResult>(
         SimulatedRange range,
-        SimulatedNode node,
+        Machine node,
         string what,
         Func<RangeLeader, ValueTask<TResult>> call
     )
-        where TResult : class =>
+        where TResult : class, IFailable<TResult> =>
         _cluster.Network.CallAsync(
             _process,
             node.Name,
             _cluster.World.Trace.IsOn ? what : "",
-            () => AtLeader(range, node, call),
-            Patience,
+            () =>
+                node.LeaderOf(range.Id) is { } leader
+                    ? call(leader)
+                    : new(TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here"))),
+            CallTimeout,
             mayRepeat: false
         );
 
-    /// <summary>The activation that a request meets on a node; where there are two, either.</summary>
-    private ValueTask<TResult> AtLeader<TResult>(
-        SimulatedRange range,
-        SimulatedNode node,
-        Func<RangeLeader, ValueTask<TResult>> call
-    )
-    {
-        var leaders = node.LeadersOf(range);
-        if (leaders.Count > 0)
-            return call(leaders[_random.Next(leaders.Count)]);
-        var failure = Failure.NotApplied(ErrorCode.Unavailable, "no leader here");
-        return new(
-            (TResult)
-                (object)(
-                    typeof(TResult) == typeof(WriteResult) ? WriteResult.Failed(failure) : ReadResult.Failed(failure)
-                )
-        );
-    }
+    private (SimulatedRange Range, RangeDescriptor Known) At(ReadOnlySpan<byte> key) =>
+        (_cluster.Data.RangeOf(_map.Find(key).Id), _map.Find(key));
 
     private void Return(Operation operation)
     {
         if (operation.Outcome == OperationOutcome.Ok)
             Succeeded++;
-        _cluster.History.Return(operation with { Returned = _cluster.World.Now });
+        _cluster.Data.History.Return(operation with { Returned = _cluster.World.Now });
     }
 }

@@ -1,7 +1,8 @@
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Transactions;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Cluster;
 
@@ -26,20 +27,21 @@ internal static class Messages
             FetchAnswer answer =>
                 $"served {answer.IsServed}, {answer.Records.Length} bytes, previous epoch {answer.PrevEpoch}, "
                     + $"truncated {answer.IsTruncated}",
-            RangeMessage asked => Describe(asked.Content),
-            RangeRead => "transactional read",
-            RangeScan => "transactional scan",
+            RangeMessage asked => $"range {asked.Range}: {Describe(asked.Content)}",
+            RangeRead => "read",
+            RangeScan => "scan",
             RangePrepare prepare => $"prepare {prepare.Work.Transaction}",
             RangeCommit commit =>
                 $"commit {commit.Work.Transaction} with {commit.Others.Length} others above {commit.After}",
             RangeDecide decide => $"decide {decide}",
             RangeTransact transact => $"transact {transact.Transaction}",
             Resolution[] resolutions => $"resolve {string.Join(' ', resolutions)}",
-            RangeAnswer answer => $"{answer.Result}",
-            Task { IsCompletedSuccessfully: true } answer => Describe(
-                answer.GetType().GetProperty(nameof(Task<>.Result))?.GetValue(answer)
+            CallAnswer answer => answer.Thrown is { } thrown ? $"throws {thrown.Message}" : Describe(answer.Result),
+            RangeHeartbeat[] beats => string.Join(
+                "; ",
+                beats.Select(beat => $"range {beat.Range}: {Describe(beat.Append)}")
             ),
-            Task thrown => $"throws {thrown.Exception?.InnerException?.Message}",
+            AppendAnswer[] answers => string.Join("; ", answers.Select(Describe)),
             _ => $"{message}",
         };
 

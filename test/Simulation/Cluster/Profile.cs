@@ -1,8 +1,11 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Networks;
 using GrainDb.Simulation.Transactions;
 
@@ -97,8 +100,35 @@ internal sealed record Profile
 
     public LinkFaults Network { get; init; } = LinkFaults.Good;
 
-    /// <summary>Whether somebody places leaders and mends replicas, as a node's host and Orleans do.</summary>
-    public bool HasDirector { get; init; } = true;
+    public LeaderChoice Leaders { get; init; }
+
+    /// <summary>The region of each node; none if all are in one.</summary>
+    public IReadOnlyList<string> Regions { get; init; } = [];
+
+    /// <summary>So many of the first nodes found the database.</summary>
+    public int CatalogVoters { get; init; } = 3;
+
+    public ControlOptions Control { get; init; } = FastControl;
+
+    /// <summary>After so long a call to a node has failed.</summary>
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(1.5);
+
+    public TimeSpan BalanceAfter { get; init; } = TimeSpan.MaxValue;
+
+    public TimeSpan UnloadIdleAfter { get; init; } = TimeSpan.MaxValue;
+
+    public TimeSpan DeadNodeTimeout { get; init; } = TimeSpan.MaxValue;
+
+    /// <summary>The product's pauses are as long as a whole run.</summary>
+    public NodeBounds Bounds =>
+        new()
+        {
+            Capacity = Capacity,
+            CheckpointBlockBytes = CheckpointBlockBytes,
+            MaxResolutions = MaxResolutions,
+            PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
+            PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
+        };
 
     /// <summary>Part of the file operations at which the machine stops.</summary>
     public double CrashPerFileOperation { get; init; }
@@ -173,6 +203,37 @@ internal sealed record Profile
             MaxUnappliedBytes = 8 << 10,
         };
 
+    /// <summary>Shortened likewise.</summary>
+    private static ControlOptions FastControl =>
+        new()
+        {
+            SettlingTime = TimeSpan.FromMilliseconds(800),
+            TickInterval = TimeSpan.FromMilliseconds(100),
+            ActionPause = TimeSpan.FromMilliseconds(300),
+            LeaseMargin = TimeSpan.FromMilliseconds(40),
+            Turn = TimeSpan.FromMilliseconds(200),
+            ColdTurn = TimeSpan.FromMilliseconds(800),
+            TransferGrace = TimeSpan.FromMilliseconds(200),
+            TransferPauses = new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(8)),
+            LeaderWait = TimeSpan.FromMilliseconds(200),
+            CallSilence = TimeSpan.FromMilliseconds(200),
+        };
+
+    /// <summary>Nodes with the product's times, which all vote for the catalog.</summary>
+    public static Profile WithUsualTimes(int nodes) =>
+        new()
+        {
+            Nodes = nodes,
+            CatalogVoters = nodes,
+            Replication = ReplicationOptions.Default,
+            Control = ControlOptions.Default,
+            CallTimeout = TimeSpan.FromSeconds(10),
+            BalanceAfter = TimeSpan.FromSeconds(2),
+            UnloadIdleAfter = TimeSpan.FromSeconds(15),
+            WallOffset = MaxClockOffset / 2,
+            Working = TimeSpan.MaxValue,
+        };
+
     /// <summary>Draws a run's mixture.</summary>
     /// <param name="random">The seed's.</param>
     /// <param name="options">What is wanted of it.</param>
@@ -195,6 +256,10 @@ internal sealed record Profile
                 return GivenUp(random);
             case Scenario.LongCatchUp:
                 return LongCatchUp(random);
+            case Scenario.ManySplits:
+                return ManySplits(random, options);
+            case Scenario.LostData:
+                return LostData(random);
             case var chosen:
                 return Scripted(chosen, random);
         }
@@ -240,6 +305,7 @@ internal sealed record Profile
             ? profile with
             {
                 Nodes = Math.Max(profile.Nodes, voters + 1 + random.Next(2)),
+                BalanceAfter = TimeSpan.Zero,
                 MoveInterval = TimeSpan.FromMilliseconds(300 + random.Next(1500)),
             }
             : profile;
@@ -279,11 +345,44 @@ internal sealed record Profile
             },
         };
 
+    private static Profile ManySplits(Random random, RunOptions options)
+    {
+        var profile = new Profile
+        {
+            Scenario = Scenario.ManySplits,
+            Leaders = LeaderChoice.Both,
+            Nodes = 5,
+            Keys = 6,
+            Feeds = 1,
+            Duration = TimeSpan.FromSeconds(4),
+            SplitInterval = TimeSpan.FromMilliseconds(200),
+            Troubles = new Dictionary<Trouble, double> { [Trouble.ChangeVoters] = 1 },
+            Network = new() { Delay = TimeSpan.FromMilliseconds(2) },
+        };
+        return options.WantsTransactions(random) ? WithTransactions(profile, random) : profile;
+    }
+
+    private static Profile LostData(Random random) =>
+        new()
+        {
+            Scenario = Scenario.LostData,
+            Leaders = LeaderChoice.Both,
+            Nodes = 3,
+            TroubleInterval = TimeSpan.FromMilliseconds(200),
+            Replication = Fast with { MaxAppendBytes = 100 },
+            Troubles = new Dictionary<Trouble, double>(Among(DiskTroubles.All, random))
+            {
+                [Trouble.BitFlip] = 2,
+                [Trouble.CutOffLeader] = 0.3,
+            },
+        };
+
     /// <summary>Three voters on a good network, and time for the slowest snapshot.</summary>
     private static Profile LongCatchUp(Random random) =>
         new Profile
         {
             Scenario = Scenario.LongCatchUp,
+            Leaders = LeaderChoice.Director,
             Nodes = 3,
             Duration = TimeSpan.FromSeconds(45),
             Working = TimeSpan.FromSeconds(12),
@@ -313,11 +412,14 @@ internal sealed record Profile
         {
             Nodes = RegionLayout.Regions * RegionLayout.NodesPerRegion,
             Voters = isSingle ? 1 : 3,
-            Ranges = Math.Max(profile.Ranges, 2),
+            Ranges = 2 + random.Next(2),
+            Regions = RegionLayout.OfNodes,
             RegionDelay = TimeSpan.FromMilliseconds(5 + random.Next(36)),
             Troubles = profile
                 .Troubles.Where(trouble =>
-                    !isSingle || trouble.Key is not (Trouble.BitFlip or Trouble.LoseHardStates or Trouble.Wipe)
+                    !isSingle
+                    || trouble.Key
+                        is not (Trouble.BitFlip or Trouble.LoseHardStates or Trouble.Wipe or Trouble.LoseFiles)
                 )
                 .ToDictionary(),
         };
@@ -326,6 +428,8 @@ internal sealed record Profile
     /// <summary>None in most runs. Late decisions take long, so they are rare.</summary>
     private static Scenario AnyScenario(Random random, RunOptions options)
     {
+        if (random.Next(6) == 0)
+            return random.Next(2) == 0 ? Scenario.ManySplits : Scenario.LostData;
         if (random.Next(6) != 0)
             return Scenario.None;
         if (!options.WantsTransactions(random))
@@ -378,24 +482,23 @@ internal sealed record Profile
         };
     }
 
-    /// <summary>Three nodes and one range, which is split when the clients say so.</summary>
+    /// <summary>One range, which is split when the clients say so, and a fourth node that coordinates.</summary>
     private static Profile GivenUp(Random random) =>
         new()
         {
             Scenario = Scenario.GivenUp,
-            Nodes = 3,
             Clients = 1,
-            TransactionClients = 1 + random.Next(2),
+            TransactionClients = 1,
             Duration = TimeSpan.FromSeconds(20),
             Working = TimeSpan.FromSeconds(12),
             Replication = Fast,
         };
 
     /// <summary>The places of a range's first voters among the nodes.</summary>
-    public IEnumerable<int> VotersOf(SimulatedRange range) =>
+    public IEnumerable<int> VotersOf(int range) =>
         HasRegions
-            ? RegionLayout.VotersOf(range.Number).Take(Voters)
-            : Enumerable.Range(Scenario == Scenario.ClocksApart ? range.Number * Voters : range.Number, Voters);
+            ? RegionLayout.VotersOf(range, this)
+            : Enumerable.Range(Scenario == Scenario.ClocksApart ? range * Voters : range, Voters);
 
     /// <summary>How wrong a node's wall clock is at first.</summary>
     /// <param name="node">Its place among the nodes.</param>
@@ -435,6 +538,7 @@ internal sealed record Profile
         new()
         {
             Scenario = scenario,
+            Leaders = LeaderChoice.Director,
             Nodes = scenario == Scenario.OldVoters ? 4 : 3,
             Clients = 4,
             Keys = 1 + random.Next(2),

@@ -1,3 +1,5 @@
+using GrainDb.Interfaces.Keyspaces;
+
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>
@@ -9,16 +11,31 @@ internal static class RegionLayout
     public const int Regions = 3;
     public const int NodesPerRegion = 3;
 
-    /// <summary>The region of a node, from zero; null for a client.</summary>
-    public static int? RegionOf(string process) =>
-        process.StartsWith("node", StringComparison.Ordinal) ? (process[^1] - '1') / NodesPerRegion : null;
+    /// <summary>The region of each node.</summary>
+    public static string[] OfNodes { get; } =
+    [.. Enumerable.Range(0, Regions * NodesPerRegion).Select(place => NameOf(place / NodesPerRegion))];
+
+    public static string NameOf(int region) => $"region{region}";
+
+    /// <summary>The rules that agree with <see cref="VotersOf"/>. Each region without a voter gets a reader.</summary>
+    public static KeyspaceRegions RulesOf(Profile profile) =>
+        new()
+        {
+            Home = NameOf(0),
+            Readers = [NameOf(1), NameOf(2)],
+            Rules = profile is { Voters: > 1, Ranges: > 2 }
+                ? [new($"{SimulatedRange.LetterOf(1)}", NameOf(0)) { Survive = Survival.Region }]
+                : [],
+        };
 
     /// <summary>
-    /// The places of a range's first voters. Every other range survives a region, with a voter in each. The others have
-    /// all voters at home.
+    /// The places of a range's first voters. The middle one of three survives a region, with a voter in each. The
+    /// others have all voters at home.
     /// </summary>
-    public static IEnumerable<int> VotersOf(int range) =>
-        range % 2 == 0
-            ? Enumerable.Range(range % Regions * NodesPerRegion, NodesPerRegion)
-            : Enumerable.Range(0, Regions).Select(region => (region * NodesPerRegion) + (range % NodesPerRegion));
+    public static IEnumerable<int> VotersOf(int range, Profile profile) =>
+        Enumerable
+            .Range(0, profile.Voters)
+            .Select(voter =>
+                range == 1 && profile.Ranges > 2 ? (voter * NodesPerRegion) + 1 : (voter + range) % NodesPerRegion
+            );
 }

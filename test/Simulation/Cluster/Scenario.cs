@@ -57,7 +57,7 @@ internal enum Scenario
 
     /// <summary>
     /// Transactions are given up while their coordinators stand still; then their ranges are split, and the
-    /// coordinators go on.
+    /// coordinators go on without having heard of it.
     /// </summary>
     GivenUp,
 
@@ -66,4 +66,13 @@ internal enum Scenario
     /// range serves.
     /// </summary>
     LongCatchUp,
+
+    /// <summary>
+    /// Ranges split often while their voters change, and the new ones are slow to elect. A split needs all its nodes
+    /// and the catalog, so few succeed on a bad network.
+    /// </summary>
+    ManySplits,
+
+    /// <summary>Disks lose data again and again while leaders are cut off. That too needs a sound cluster first.</summary>
+    LostData,
 }

@@ -1,105 +1,81 @@
-using System.Text;
-using GrainDb.Histories;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Checks;
 using GrainDb.Simulation.Core;
-using GrainDb.Simulation.Disks;
+using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
-using GrainDb.Simulation.Transactions;
 
 namespace GrainDb.Simulation.Cluster;
 
-/// <summary>Some ranges on some nodes, and everything around them.</summary>
-internal sealed class SimulatedCluster
+/// <summary>Real nodes on simulated machines, which have founded a database, and what an operator does to them.</summary>
+internal sealed class SimulatedCluster : IDisposable
 {
-    private readonly Dictionary<string, SimulatedNode> _nodes;
-    private readonly Random _random;
+    /// <summary>Every job and every request of an operator ends so soon after the last fault.</summary>
+    public static readonly TimeSpan EndsWithin = TimeSpan.FromSeconds(60);
+
+    private readonly Dictionary<string, Machine> _machines;
     private int _ids;
 
     public SimulatedCluster(World world, Profile profile)
     {
-        World = world;
-        Profile = profile;
-        _random = world.NewRandom("cluster");
-        Network = new SimulatedNetwork(world, Messages.Describe) { Faults = profile.Network };
-        if (profile.HasRegions)
-            Network.Distance = (from, to) =>
-                RegionLayout.RegionOf(from) is { } here && RegionLayout.RegionOf(to) is { } there && here != there
-                    ? profile.RegionDelay
-                    : TimeSpan.Zero;
-        Areas =
-        [
-            .. Enumerable
-                .Range(0, profile.Ranges)
-                .Select(number => new KeyArea(Keys, (char)(SimulatedRange.FirstLetter + number))),
-        ];
-        Catalog = new Catalog(this, SimulatedRange.OfKeys(this, profile.Ranges));
-        _nodes = Enumerable
-            .Range(1, profile.Nodes)
-            .Select(number => new SimulatedNode(this, number))
-            .ToDictionary(node => node.Name);
-        foreach (var node in Nodes)
-            node.Start();
-        foreach (var range in Ranges)
-        {
-            var initial = new RangeConfiguration(
-                [
-                    .. profile
-                        .VotersOf(range)
-                        .Select(place => new ReplicaDescriptor(_nodes.Keys.ElementAt(place % _nodes.Count), NewId())),
-                ],
-                []
-            );
-            foreach (var voter in initial.Voters)
-                Node(voter.Node).Plan(range, voter.Id, initial);
-        }
-
+        (World, Profile, Random) = (world, profile, world.NewRandom("cluster"));
+        (Network, Members, Checks, Data) = (new(world, Messages.Describe), new(this), new(this), new(this));
+        Machines = [.. Enumerable.Range(0, profile.Nodes).Select(place => new Machine(this, place))];
+        _machines = Machines.ToDictionary(machine => machine.Name);
+        Names = [.. _machines.Keys];
         world.AfterEvent = AfterEvent;
-        foreach (var range in Ranges)
-            range.Start(new Director(this, range));
+        Array.ForEach(Names, Restart);
+        Expect(Until(() => Catalog?.Nodes.Count == Names.Length, EndsWithin), "the nodes found no database");
     }
 
     public World World { get; }
 
     public Profile Profile { get; }
 
+    public Random Random { get; }
+
     public SimulatedNetwork Network { get; }
 
-    public History History { get; } = new();
+    public MemberTable Members { get; }
+
+    public CatalogChecks Checks { get; }
+
+    public DataKeyspace Data { get; }
+
+    public Machine[] Machines { get; }
+
+    public string[] Names { get; }
+
+    public List<(RangeId Range, string Node, ElectionReason Reason)> Campaigns { get; } = [];
+    public List<(RangeId Range, string From, string To, TimeSpan At)> Handovers { get; } = [];
+
+    /// <summary>The node on which each interactive transaction has begun.</summary>
+    public Dictionary<TransactionId, string> TransactionNodes { get; } = [];
+
+    /// <summary>Gets the node that begins to write.</summary>
+    public Action<string>? OnCatalogWrite { get; set; }
+
+    public CatalogSnapshot Catalog => Checks.Newest;
+
+    public bool HasFailed => World.Failures.Count > 0;
+
+    public IEnumerable<NodeProcess> Running => Machines.Where(each => each.IsUp).Select(each => each.Program);
 
     /// <summary>What leaders said when they stopped, on its way until a scenario lets it arrive.</summary>
     public List<Action> HeldReleases { get; } = [];
 
-    public TransactionRecorder Recorder { get; } = new();
+    /// <summary>True from <see cref="BeginTroubles"/> to <see cref="Mend"/>.</summary>
+    public bool AreThingsBreaking { get; private set; }
 
-    public Catalog Catalog { get; }
-
-    /// <summary>Has ranges split; null until the run begins.</summary>
-    public Splitter? Splitter { get; set; }
-
-    /// <summary>Lets nodes join and leave; null until the run begins.</summary>
-    public Rebalancer? Rebalancer { get; set; }
-
-    /// <summary>Keeps the readers; null in a run without regions.</summary>
-    public ReaderKeeper? Readers { get; set; }
-
-    /// <summary>Ranges that hold keys now.</summary>
-    public IReadOnlyList<SimulatedRange> Ranges => Catalog.Ranges;
-
-    /// <summary>Where clients take their keys from, whatever ranges hold them.</summary>
-    public IReadOnlyList<KeyArea> Areas { get; }
-
-    /// <summary>Keys that somebody wrote or meant to write, one character a byte.</summary>
-    public HashSet<string> Keys { get; } = [];
-
-    /// <summary>Keys that can expire, which the checks of <see cref="Keys"/> do not allow for.</summary>
-    public HashSet<string> ExpiringKeys { get; } = [];
-
-    public SettledChecks Settled { get; } = new();
-
-    /// <summary>Whether troubles are still wanted; afterwards everything is mended.</summary>
-    public bool AreThingsBreaking { get; set; } = true;
+    public TimeSpan TroublesBegan { get; private set; }
 
     /// <summary>The size of a disk that no trouble fills now.</summary>
     public long DiskBytes => AreThingsBreaking ? Profile.DiskBytes : long.MaxValue;
@@ -108,16 +84,30 @@ internal sealed class SimulatedCluster
     public bool NeedsWrites { get; set; }
 
     /// <summary>Whether clients still begin something.</summary>
-    public bool AreClientsWorking => AreThingsBreaking && (World.Elapsed < Profile.Working || NeedsWrites);
+    public bool AreClientsWorking =>
+        AreThingsBreaking && (World.Elapsed - TroublesBegan < Profile.Working || NeedsWrites);
 
-    public IReadOnlyCollection<SimulatedNode> Nodes => _nodes.Values;
+    public NodeProcess this[string name] => _machines[name].Program;
 
-    public SimulatedNode Node(string name) => _nodes[name];
+    public Machine MachineOf(string name) => _machines[name];
 
-    public SimulatedRange RangeOf(RangeId id) => Catalog.Known.First(range => range.Descriptor.Id == id);
+    /// <summary>The replica with this id; null if it is not in memory.</summary>
+    public ReplicaAcceptor? Find(RangeId range, ReplicaDescriptor replica) =>
+        MachineOf(replica.Node).ReplicaOf(range) is { } open && open.Id == replica.Id ? open : null;
 
-    /// <summary>The range that holds a client's key now.</summary>
-    public SimulatedRange RangeOf(string key) => Catalog.Map.At(Encoding.UTF8.GetBytes(key)).Range;
+    /// <summary>The leader that serves, as somebody who sees everything would say; null if none or several do.</summary>
+    public RangeLeader? Serving(RangeId range) =>
+        Running
+            .Select(node => node.Replicas.FindLeader(range))
+            .Where(leader => leader is { IsStopped: false, HasLease: true })
+            .ToList()
+            is [var only]
+            ? only
+            : null;
+
+    /// <summary>Whether a script chooses the leaders of a range now, and not the control plane.</summary>
+    public bool IsScripted(RangeId range) =>
+        AreThingsBreaking && range != RangeId.Meta && Profile.Leaders >= LeaderChoice.Director;
 
     /// <summary>An id that nobody ever had.</summary>
     public Guid NewId()
@@ -126,77 +116,185 @@ internal sealed class SimulatedCluster
         return new Guid(number * 7919, 0, 0, [0, 0, 0, 0, 0, 0, (byte)(number >> 8), (byte)number]);
     }
 
-    /// <summary>The machine stops: what was not synced survives in part, or not at all.</summary>
-    public void PowerOff(SimulatedNode node)
+    /// <summary>From now on the network, the clocks and the disks are as bad as the profile says.</summary>
+    public void BeginTroubles()
     {
-        Trace(node, "power loss");
-        node.Crash(disk =>
-            disk.AfterPowerLoss(_random.Next(3) == 0 ? CrashOutcome.LoseUnsynced : CrashOutcome.Random(_random.Next()))
-        );
-        RestartLater(node);
+        (AreThingsBreaking, TroublesBegan, Network.Faults) = (true, World.Elapsed, Profile.Network);
+        if (Profile.HasRegions)
+            Network.Distance = (from, to) =>
+                _machines.TryGetValue(from, out var here)
+                && _machines.TryGetValue(to, out var there)
+                && here.Region != there.Region
+                    ? Profile.RegionDelay
+                    : TimeSpan.Zero;
+        foreach (var (place, machine) in Machines.Index())
+        {
+            machine.Clocks.WallOffset = Profile.WallOffsetOf(place, Random);
+            machine.Disk.CapacityBytes = DiskBytes;
+            machine.HadDiskError = DiskBytes != long.MaxValue;
+        }
     }
 
-    /// <summary>The process is killed; the system and its cache stay.</summary>
-    public void Kill(SimulatedNode node)
+    /// <summary>Everything works again from now on.</summary>
+    public void Mend()
     {
-        Trace(node, "killed");
-        node.Crash(disk => disk.AfterProcessKill());
-        RestartLater(node);
+        AreThingsBreaking = false;
+        World.Trace.Write(World, null, "everything is mended");
+        HealNetwork();
+        foreach (var machine in Machines)
+        {
+            if (Profile.IsBeyondOffset)
+                machine.Clocks.WallOffset = TimeSpan.Zero; // a node whose clock is off serves nobody
+            (machine.FailNextSync, machine.SlowestDisk) = (false, TimeSpan.Zero);
+            machine.Disk.CapacityBytes = machine.Disk.CrashAtByte = long.MaxValue;
+            if (!machine.IsUp)
+                machine.RestartLater();
+        }
     }
 
-    public void RestartLater(SimulatedNode node)
+    /// <summary>The others declare the node dead later, unless it restarts before.</summary>
+    public void Lose(string name, Action<string> harm)
     {
-        var process = node.Process;
-        World.Schedule(
-            TimeSpan.FromMilliseconds(AreThingsBreaking ? 20 + _random.Next(_random.Next(4) == 0 ? 3000 : 400) : 20),
-            owner: null,
+        Members.DeclareDeadLater(this[name]);
+        harm(name);
+    }
+
+    public void Kill(string name) => MachineOf(name).Kill();
+
+    public void Restart(string name) => MachineOf(name).Start();
+
+    public T Any<T>(IEnumerable<T> items) => Random.GetItems<T>([.. items], 1)[0];
+
+    public string? Leading(RangeId range) => Serving(range)?.Candidate.Node;
+
+    public void Cut(string name, bool bothWays = true)
+    {
+        foreach (var other in Names.Where(other => other != name))
+        {
+            Network.Cut(other, name);
+            if (bothWays)
+                Network.Cut(name, other);
+        }
+    }
+
+    public void HealNetwork()
+    {
+        Network.Heal();
+        (Network.Faults, Network.Drops, Network.HoldsUp) = (LinkFaults.Good, null, null);
+    }
+
+    public void Wait(TimeSpan time) => World.RunUntil(() => false, time);
+
+    public void WaitUpTo(double seconds) => Wait(TimeSpan.FromSeconds(seconds * Random.NextDouble()));
+
+    /// <summary>Looks ten times a second.</summary>
+    public bool Until(Func<bool> condition, TimeSpan within)
+    {
+        for (var end = World.Elapsed + within; !HasFailed && World.Elapsed < end && !condition(); )
+            Wait(TimeSpan.FromMilliseconds(100));
+        return condition();
+    }
+
+    /// <summary>Begins a client's work on a node. It may be refused, or die with the node.</summary>
+    public void Begin(NodeProcess node, Func<NodeProcess, Task> work) =>
+        World.Schedule(TimeSpan.Zero, node.Process, () => node.Process.Start(async () =>
+            {
+                try
+                {
+                    await work(node);
+                }
+                catch (Exception exception) when (NodeLog.IsExpected(exception))
+                {
+                    node.Trace($"refuses: {exception.Message}");
+                }
+            }));
+
+    /// <summary>Repeats a request on any member until it succeeds, as an operator does.</summary>
+    public void Insist(string what, Func<NodeProcess, Task> request)
+    {
+        var isDone = false;
+        for (var end = World.Elapsed + EndsWithin; !isDone && !HasFailed && World.Elapsed < end; )
+        {
+            var (node, isOver) = (Any(Running.Where(node => Members.Contains(node.Name))), false);
+            Begin(node, async _ =>
+            {
+                try
+                {
+                    await request(node);
+                    isDone = true;
+                }
+                finally
+                {
+                    isOver = true;
+                }
+            });
+            Until(() => isOver || !node.Process.IsAlive, EndsWithin);
+        }
+
+        Expect(isDone, $"{what} does not succeed");
+    }
+
+    public void Change(Func<CatalogSnapshot, IEnumerable<MetaChange>> decide) =>
+        Insist("a change of the catalog", node => node.Catalog.UpdateAsync(decide, CancellationToken.None));
+
+    public void Create(KeyspaceDescriptor first, params KeyspaceDescriptor[] more)
+    {
+        foreach (var keyspace in more.Prepend(first))
+            Insist("a new keyspace", node => node.Node.Control.Keyspaces.EnsureAsync(keyspace, CancellationToken.None));
+        AwaitJobs();
+    }
+
+    /// <summary>Waits until the catalog has had no work for longer than the balancer hesitates.</summary>
+    public void AwaitJobs()
+    {
+        var (version, since) = (Timestamp.Zero, World.Elapsed);
+        var hasEnded = Until(
             () =>
             {
-                if (node.Process != process)
-                    return;
-                Trace(node, "starts");
-                node.Start();
-            }
+                if (Catalog.Version != version || Running.Any(node => node.Catalog.Current?.Version != version))
+                    (version, since) = (Catalog.Version, World.Elapsed);
+                return World.Elapsed - since > TimeSpan.FromSeconds(4) && FindWork() is null;
+            },
+            EndsWithin
         );
+        Expect(hasEnded, $"a job does not end within 60 s of healing: {FindWork()}");
     }
 
-    public void Trace(SimulatedNode node, string line)
+    public void Expect(bool holds, string otherwise)
     {
-        if (World.Trace.IsOn)
-            World.Trace.Write(World, node.Process, line);
+        if (!holds && !HasFailed)
+            World.Fail(otherwise);
     }
 
-    /// <summary>
-    /// Whether every copy of everything is there. Only then may a disk lose what it had synced: with two of three
-    /// copies gone nothing could be promised.
-    /// </summary>
-    public bool IsEveryVoterSound =>
-        Nodes.All(node => node.HasSoundRuns)
-        && Ranges.All(range => IsBeingFilled(range) || range.Director.IsEveryVoterSound)
-        && Catalog.Notes.All(note => note.Voters.Voters.All(voter => IsFilledOrWillBe(note, voter)));
+    /// <summary>What the jobs still have to do; null for nothing.</summary>
+    public string? FindWork() =>
+        Catalog.Splits.Any() ? "a split"
+        : Catalog.Moves.Any() ? $"the move of range {Catalog.Moves[0].Range}"
+        : Catalog.Operations.Any(operation => operation.State == OperationState.Running) ? "an operation"
+        : Catalog.KeyspaceRows.Any(row => row.State != KeyspaceState.Active) ? "a keyspace"
+        : Catalog.Failovers.Any(failover => failover.Unlisted is not []) ? "a list of lost writes"
+        : Running.Any(node => node.Node.Replicas.Store.Ranges.Any(Catalog.IsDeleted)) ? "a deletion of replicas"
+        : null;
 
-    /// <summary>Whether nobody has led a range that was split off.</summary>
-    private bool IsBeingFilled(SimulatedRange range) => Catalog.Notes.Any(note => note.Right == range);
-
-    private bool IsFilledOrWillBe(SplitNote note, ReplicaDescriptor voter) =>
-        Node(voter.Node) is { IsUp: true } node
-        && node.Find(voter.Id) is { Replica.BrokenReason: null } replica
-        && (!replica.IsRecovering || (replica.IsUnfilled && node.ReplicasOf(note.Old).Any(old => !old.IsRecovering)));
-
-    private void After(SimulatedNode node)
-    {
-        foreach (var range in Catalog.Known)
-            range.Checks.After(node);
-    }
+    /// <summary>The gauges of a node would keep its whole run in memory.</summary>
+    public void Dispose() => Array.ForEach(Machines, machine => machine.Process.Die());
 
     private void AfterEvent(SimulatedProcess? process)
     {
-        foreach (var node in Nodes)
+        foreach (var machine in Machines)
         {
-            if (node.Disk.Crashed)
-                PowerOff(node);
-            else if (process is not null && node.Process == process)
-                After(node);
+            if (machine.Disk.Crashed)
+                machine.LosePowerAndRestart();
+            else if (machine.Process == process && machine.IsUp)
+                Check(machine);
         }
+    }
+
+    private void Check(Machine machine)
+    {
+        if (machine.Program.Catalog.Current is { } view && Checks.IsNew(machine, view))
+            Data.Follow(Catalog);
+        foreach (var range in Data.Ranges)
+            range.Checks.After(machine);
     }
 }

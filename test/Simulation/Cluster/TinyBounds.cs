@@ -61,7 +61,7 @@ internal static class TinyBounds
                 ReservedFreeBytes = tiny.Or(wal.ReservedFreeBytes, most: 16 << 10),
                 MinShrunkBytes = tiny.Or(wal.MinShrunkBytes, most: 256),
             },
-            DiskBytes = tiny.Chooses() ? (16L << 10) * (profile.Ranges + tiny.UpTo(8)) : profile.DiskBytes,
+            DiskBytes = tiny.Chooses() ? (16L << 10) * (2 + profile.Ranges + tiny.UpTo(8)) : profile.DiskBytes,
         };
     }
 }

@@ -48,6 +48,9 @@ internal enum Trouble
     /// <summary>A node comes back without its data.</summary>
     Wipe,
 
+    /// <summary>A node comes back with its manifest, and without the files of its replicas.</summary>
+    LoseFiles,
+
     /// <summary>A checkpoint is written, and the log before it dropped.</summary>
     Checkpoint,
 

@@ -3,14 +3,17 @@ using System.Globalization;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Eventual;
 using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;
@@ -29,6 +32,7 @@ internal static class Commands
                                   [--splits | --no-splits] [--moves | --no-moves] [--regions] [--trace]
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
+               GrainDb.Simulation --large NODES RANGES
                GrainDb.Simulation (--control | --requests) (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
@@ -42,6 +46,7 @@ internal static class Commands
           --variant X   has the machines make a deliberate error (not in Release builds), see ReplicationFaults,
                         TransactionFaults, CoordinatorFaults, SplittingFaults and WriteIdFaults
           --transcripts writes the transcripts of the protocol pages
+          --large       prints what a cluster of at least four nodes costs, idle and after the loss of a node
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
           --requests    of clients on such nodes; variants: see RoutingFaults and CoordinatorFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
@@ -64,6 +69,18 @@ internal static class Commands
         if (arguments is ["--transcripts", var folder])
         {
             TranscriptFile.WriteAll(folder);
+            return 0;
+        }
+
+        if (arguments is ["--large", var size, var parts])
+        {
+            if (
+                !int.TryParse(size, CultureInfo.InvariantCulture, out var nodes)
+                || !int.TryParse(parts, CultureInfo.InvariantCulture, out var ranges)
+                || nodes < 4
+            )
+                return Wrong(errors);
+            output.WriteLine(LargeRun.One(nodes, ranges, Trace.None));
             return 0;
         }
 
@@ -128,7 +145,15 @@ internal static class Commands
 
         Type[] lists =
             control is not null
-                ? [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults), typeof(CoordinatorFaults)]
+                ?
+                [
+                    typeof(ControlFaults),
+                    typeof(FailoverFaults),
+                    typeof(RoutingFaults),
+                    typeof(CoordinatorFaults),
+                    typeof(LeaseFaults),
+                    typeof(StorageFaults),
+                ]
             : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
             :
             [
@@ -137,6 +162,7 @@ internal static class Commands
                 typeof(CoordinatorFaults),
                 typeof(SplittingFaults),
                 typeof(RunFaults),
+                typeof(StorageFaults),
                 typeof(WriteIdFaults),
                 typeof(IdempotencyFaults),
             ];

@@ -2,11 +2,13 @@ using System.Text;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Control;
 
 /// <summary>A client that writes each key once, and remembers what was acknowledged.</summary>
-internal sealed class ControlKeys(ControlCluster cluster)
+internal sealed class ControlKeys(SimulatedCluster cluster)
 {
     public const string Keyspace = "data";
 
@@ -20,7 +22,7 @@ internal sealed class ControlKeys(ControlCluster cluster)
 
     public static KeyWrite Put(byte[] key) => new(key, WriteKind.Put, key, "", default, null);
 
-    public static Task<ReadResult> GetAsync(ControlNode node, byte[] key) =>
+    public static Task<ReadResult> GetAsync(NodeProcess node, byte[] key) =>
         node.Requests.Keys.ReadAsync(Keyspace, key, default, default, Timeout, CancellationToken.None).AsTask();
 
     public byte[] NewKey(char? first = null) =>
@@ -71,5 +73,23 @@ internal sealed class ControlKeys(ControlCluster cluster)
             }
         });
         return missing;
+    }
+
+    /// <summary>The keys that nodes have listed as lost.</summary>
+    public HashSet<string> FindListed()
+    {
+        var listed = new HashSet<string>();
+        cluster.Insist("listing the lost writes", async node =>
+        {
+            var page = await node.Node.Repairs.LostWrites.ListAsync(
+                Keyspace,
+                after: default,
+                limit: 1000,
+                Timeout,
+                CancellationToken.None
+            );
+            listed.UnionWith(page.Writes.Select(write => Encoding.UTF8.GetString(write.Key.Span)));
+        });
+        return listed;
     }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Control;
@@ -21,10 +22,14 @@ internal static class ControlRun
     {
         var world = new World(seed, trace);
         var kind = seed & 7;
-        var cluster = new ControlCluster(
+        using var cluster = new SimulatedCluster(
             world,
-            kind == 7 ? FailoverScenario.Regions : [.. Enumerable.Repeat("local", kind < 2 ? 3 : 5)]
+            Profile.WithUsualTimes(kind < 2 ? 3 : 5) with
+            {
+                Regions = kind == 7 ? FailoverScenario.Regions : [],
+            }
         );
+        cluster.BeginTroubles();
         var scenarios = cluster.HasFailed
             ? []
             : kind switch

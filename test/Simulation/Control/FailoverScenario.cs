@@ -2,11 +2,13 @@ using System.Text;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Control;
 
 /// <summary>A home is cut off amid writes and transactions, is failed over by force, and returns.</summary>
-internal sealed class FailoverScenario(ControlCluster cluster)
+internal sealed class FailoverScenario(SimulatedCluster cluster)
 {
     public static readonly string[] Regions = ["eu", "us", "us", "ap", "ap"];
 
@@ -45,14 +47,16 @@ internal sealed class FailoverScenario(ControlCluster cluster)
         cluster.WaitUpTo(0.5);
         cluster.Lose(Home, node => cluster.Cut(node));
         Work(3);
-        cluster.Wait(ControlCluster.DeclaredDeadAfter);
+        cluster.Wait(MemberTable.DeclaredDeadAfter);
         cluster.Kill(Home);
         var (request, upTo) = (new FailoverRequest("eu", "us", Keyspace: null), Timestamp.Zero);
         cluster.Insist("a preview", async node =>
-            upTo = (await node.Failover.PreviewAsync(request, CancellationToken.None)).AcceptLossAfter
+            upTo = (await node.Node.Repairs.Failover.PreviewAsync(request, CancellationToken.None)).AcceptLossAfter
         );
         JobCrashes.During(cluster, () =>
-            cluster.Insist("a failover", node => node.Failover.SwitchAsync(request, upTo, CancellationToken.None))
+            cluster.Insist("a failover", node =>
+                node.Node.Repairs.Failover.SwitchAsync(request, upTo, CancellationToken.None)
+            )
         );
         var later = _keys.Acknowledged.Where(write => write.Value > upTo).Select(write => write.Key).ToHashSet();
         cluster.Expect(later.Count > 0 && later.Count < _keys.Acknowledged.Count, "the cut has all writes on one side");
@@ -63,7 +67,7 @@ internal sealed class FailoverScenario(ControlCluster cluster)
         cluster.HealNetwork();
         cluster.Restart(Home);
         cluster.AwaitJobs();
-        cluster.Expect(later.SetEquals(cluster.Checks.Listed), "the old home lists other writes than the lost ones");
+        cluster.Expect(later.SetEquals(_keys.FindListed()), "the old home lists other writes than the lost ones");
     }
 
     private void Work(int rounds)
@@ -76,15 +80,15 @@ internal sealed class FailoverScenario(ControlCluster cluster)
     }
 
     /// <summary>Reads the newest write, which no reader has got, and tries to commit after the failover.</summary>
-    private async Task BuildOnLostWriteAsync(ControlNode node)
+    private async Task BuildOnLostWriteAsync(NodeProcess node)
     {
         var (timeout, none) = (TimeSpan.FromSeconds(5), CancellationToken.None);
-        var transaction = node.Requests.Coordinators.Begin(IsolationLevel.Snapshot);
+        var transaction = node.Coordinators.Begin(IsolationLevel.Snapshot);
         var newest = Encoding.UTF8.GetBytes(_keys.Acknowledged.MaxBy(write => write.Value).Key);
         var read = await transaction.ReadAsync(ControlKeys.Keyspace, newest, timeout, none);
-        while (node.View.Current!.Failovers is [] && transaction.KeepAlive() is null)
+        while (node.Catalog.Current!.Failovers is [] && transaction.KeepAlive() is null)
             await Task.Delay(TimeSpan.FromSeconds(1), node.Time);
-        if (node.View.Current.Failovers is not [var failover] || read.Version <= failover.UpTo)
+        if (node.Catalog.Current.Failovers is not [var failover] || read.Version <= failover.UpTo)
             return;
         await transaction.WriteAsync(Staying, ControlKeys.Put(newest), timeout, none);
         var commit = await node.Requests.Outcomes.CommitAsync(
@@ -98,7 +102,7 @@ internal sealed class FailoverScenario(ControlCluster cluster)
     }
 
     /// <summary>One key in each range. The second keeps its intent for a while after the commit.</summary>
-    private async Task TransactAsync(ControlNode node)
+    private async Task TransactAsync(NodeProcess node)
     {
         var (anchor, other) = (
             node.Replicas.FindLeader(_keys.Ranges[0].Id)!,

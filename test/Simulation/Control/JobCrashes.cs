@@ -1,3 +1,5 @@
+using GrainDb.Simulation.Cluster;
+
 namespace GrainDb.Simulation.Control;
 
 /// <summary>
@@ -9,7 +11,7 @@ internal static class JobCrashes
     private static readonly TimeSpan LongestAbsence = TimeSpan.FromSeconds(7);
 
     /// <summary>Returns when the last of them is back.</summary>
-    public static void During(ControlCluster cluster, Action work)
+    public static void During(SimulatedCluster cluster, Action work)
     {
         var (random, left, down) = (cluster.Random, 2, 0);
         cluster.OnCatalogWrite = writer =>

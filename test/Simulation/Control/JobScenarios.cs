@@ -1,10 +1,13 @@
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Recovery;
+using GrainDb.Simulation.Adversaries;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Control;
 
 /// <summary>Jobs whose nodes die. Each must end without further requests, and keep all acknowledged writes.</summary>
-internal sealed class JobScenarios(ControlCluster cluster)
+internal sealed class JobScenarios(SimulatedCluster cluster)
 {
     private readonly ControlKeys _keys = new(cluster);
     private readonly int _factor = cluster.Random.Next(2, 5);
@@ -53,10 +56,12 @@ internal sealed class JobScenarios(ControlCluster cluster)
     private void CreateAndDelete()
     {
         string[] names = [$"other{++_keyspaces}", $"other{++_keyspaces}"];
-        ForEach((node, name) => node.Keyspaces.CreateAsync(new() { Name = name }, null, CancellationToken.None));
-        ForEach((node, name) => node.Keyspaces.DeleteAsync(name, null, CancellationToken.None));
+        ForEach(
+            (node, name) => node.Node.Control.Keyspaces.CreateAsync(new() { Name = name }, null, CancellationToken.None)
+        );
+        ForEach((node, name) => node.Node.Control.Keyspaces.DeleteAsync(name, null, CancellationToken.None));
 
-        void ForEach(Func<ControlNode, string, Task> request)
+        void ForEach(Func<NodeProcess, string, Task> request)
         {
             JobCrashes.During(cluster, () =>
                 Array.ForEach(names, name => cluster.Begin(cluster.Any(cluster.Running), node => request(node, name)))
@@ -81,11 +86,14 @@ internal sealed class JobScenarios(ControlCluster cluster)
         foreach (var node in request.LostNodes)
             cluster.Lose(node, cluster.Kill);
         cluster.HealNetwork();
-        cluster.Wait(ControlCluster.DeclaredDeadAfter);
+        cluster.Wait(MemberTable.DeclaredDeadAfter);
         JobCrashes.During(cluster, () => cluster.Insist("a recovery", async node =>
             {
-                if (await node.Recovery.PreviewAsync(request, CancellationToken.None) is { Ranges: [_, ..] } preview)
-                    await node.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+                if (
+                    await node.Node.Repairs.Recovery.PreviewAsync(request, CancellationToken.None) is
+                    { Ranges: [_, ..] } preview
+                )
+                    await node.Node.Repairs.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
             }));
         var missing = _keys.FindMissing();
         cluster.Expect(_factor == 3 || missing is [], "a recovery loses a write that a remaining voter has");
@@ -94,7 +102,7 @@ internal sealed class JobScenarios(ControlCluster cluster)
         _keys.Write(10, through: request.LostNodes[0]);
         missing.ForEach(key => _keys.Acknowledged.Remove(key));
         End();
-        cluster.Expect(cluster.Checks.Listed.IsSupersetOf(missing), "the lost nodes do not list a lost write");
+        cluster.Expect(_keys.FindListed().IsSupersetOf(missing), "the lost nodes do not list a lost write");
     }
 
     /// <summary>Half of the voters or more start without their replicas, and later with them again.</summary>
@@ -102,23 +110,19 @@ internal sealed class JobScenarios(ControlCluster cluster)
     {
         End(); // the range is led
         var range = cluster.Any(_keys.Ranges);
-        var mislaid = range
-            .Nodes.TakeLast((_factor + 1) / 2)
-            .ToDictionary(name => name, name => cluster[name].Machine.Manifest[range.Id]);
-        foreach (var name in mislaid.Keys)
-        {
-            cluster[name].Machine.Manifest.Remove(range.Id);
-            cluster.Restart(name);
-        }
-
+        var mislaid = range.Nodes.TakeLast((_factor + 1) / 2).Select(cluster.MachineOf).ToList();
+        mislaid.ForEach(node => Rename(node, $"{range.Id}", "mislaid"));
         cluster.Wait(TimeSpan.FromSeconds(10));
-        foreach (var (name, replica) in mislaid)
-        {
-            cluster[name].Machine.Manifest[range.Id] = replica;
-            cluster.Restart(name);
-        }
-
+        mislaid.ForEach(node => Rename(node, "mislaid", $"{range.Id}"));
         End();
+
+        static void Rename(Machine node, string from, string to)
+        {
+            node.Kill();
+            node.HadDamage = true;
+            node.Disk.Rename(Path.Combine(node.RangesDirectory, from), Path.Combine(node.RangesDirectory, to));
+            node.Start();
+        }
     }
 
     private void BeginSplit()
@@ -126,8 +130,7 @@ internal sealed class JobScenarios(ControlCluster cluster)
         var key = _keys.NewKey();
         var range = _keys.Ranges.First(range => range.Contains(key)).Id;
         cluster.Insist("a read", node => ControlKeys.GetAsync(node, key));
-        if (cluster.Leading(range) is { } name && cluster[name].Replicas.FindLeader(range) is { } leader)
-            cluster.Begin(cluster[name], node => node.Splits.SplitAsync(leader, key, CancellationToken.None));
+        Splitter.Split(cluster, range, key);
     }
 
     private void End()

@@ -5,6 +5,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Control;
@@ -12,7 +13,7 @@ namespace GrainDb.Simulation.Control;
 /// <summary>
 /// Who leads one range under faults. After each scenario the first node of its order must lead again.
 /// </summary>
-internal sealed class LeaderScenarios(ControlCluster cluster)
+internal sealed class LeaderScenarios(SimulatedCluster cluster)
 {
     /// <summary>More than the longest back-off of a handover.</summary>
     public static readonly TimeSpan BalancedWithin = TimeSpan.FromSeconds(130);
@@ -47,7 +48,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
         var node = AnyNode();
         cluster.Lose(node, harm);
         Serves(fault, except: node);
-        cluster.Wait(ControlCluster.DeclaredDeadAfter);
+        cluster.Wait(MemberTable.DeclaredDeadAfter);
         cluster.Restart(node);
         Balance();
     }
@@ -55,7 +56,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
     private void Pause()
     {
         var node = cluster[AnyNode()];
-        node.Process.Pause(ControlCluster.DeclaredDeadAfter * cluster.Random.NextDouble());
+        node.Process.Pause(MemberTable.DeclaredDeadAfter * cluster.Random.NextDouble());
         Serves("a pause", except: node.Name);
         cluster.Expect(
             !cluster.World.RunUntil(() => node.Health.IsAnySuspected, ServesWithin),
@@ -67,7 +68,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
     private void Drain()
     {
         var node = cluster[AnyNode()];
-        node.Process.Start(node.DrainAsync);
+        node.Process.Start(() => node.Node.Control.Drain.RunAsync(CancellationToken.None));
         cluster.Wait(TimeSpan.FromMilliseconds(300));
         cluster.Expect(Leading is { } leading && leading != node.Name, "a drain leaves no other leader");
         node.GetRequest(Range.Id);
@@ -129,12 +130,12 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
 
     private void SetClockWrong()
     {
-        cluster.SetWrongClocks(First);
+        cluster.Members.SetWrongClocks(First);
         cluster.Expect(
             cluster.Until(() => Leading == Range.Replicas[1].Node, BalancedWithin),
             "a node with a wrong clock keeps its range"
         );
-        cluster.SetWrongClocks();
+        cluster.Members.SetWrongClocks();
         Balance();
     }
 
@@ -195,13 +196,13 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
         cluster.Expect(Commits(ServesWithin, except), $"the range does not serve within 5 s after {after}");
 
     /// <summary>Writes as the store of leases does. Clients may not write its keyspace.</summary>
-    private ValueTask<WriteResult> RouteWriteAsync(ControlNode node, TimeSpan timeout) =>
-        node.Requests.Router.WriteAsync(
-            new(node.View.NewWriteId(), HasKey: false),
+    private ValueTask<WriteResult> RouteWriteAsync(NodeProcess node, TimeSpan timeout) =>
+        node.Node.Control.Router.WriteAsync(
+            new(node.Node.Control.View.NewWriteId(), HasKey: false),
             (view, sent) =>
                 view.FindRange(Range.Id) is { } known
                     ? node
-                        .Requests.Router.Leader(known.Id)
+                        .Node.Control.Router.Leader(known.Id)
                         .WriteAsync(
                             new([ControlKeys.Put(Key)], known.Generation)
                             {
@@ -234,7 +235,7 @@ internal sealed class LeaderScenarios(ControlCluster cluster)
             within
         );
 
-        async Task WriteAtLeaderAsync(ControlNode node)
+        async Task WriteAtLeaderAsync(NodeProcess node)
         {
             if (
                 node.Replicas.FindLeader(Range.Id) is { } leader

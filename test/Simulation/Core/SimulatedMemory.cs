@@ -36,5 +36,8 @@ internal sealed class SimulatedMemory(string node)
     }
 
     /// <summary>A process begins.</summary>
-    public void Start() => Guard = new MemoryGuard(node, Guard.BudgetBytes);
+    public void Start() => Start(new(node, long.MaxValue));
+
+    /// <summary>A process begins that has made its own guard.</summary>
+    public void Start(MemoryGuard guard) => (guard.BudgetBytes, Guard) = (Guard.BudgetBytes, guard);
 }

@@ -29,10 +29,14 @@ internal sealed class SimulatedProcess(World world, string name, Random random) 
     public Action? Died { get; set; }
 
     /// <summary>Most things run in the order in which they became ready; threads see to it that not all do.</summary>
-    public override void Post(SendOrPostCallback d, object? state) =>
-        world.Schedule(random.Next(4) == 0 ? LongestDispatch * random.NextDouble() : TimeSpan.Zero, this, () =>
-            d(state)
-        );
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        // The finalizer of a timer that a dead process has left posts from another thread.
+        if (!_isDead)
+            world.Schedule(random.Next(4) == 0 ? LongestDispatch * random.NextDouble() : TimeSpan.Zero, this, () =>
+                d(state)
+            );
+    }
 
     public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("blocks");
 

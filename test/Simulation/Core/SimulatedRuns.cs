@@ -3,6 +3,7 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Histories;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Disks;
 
@@ -16,6 +17,7 @@ internal sealed class SimulatedRuns(World world, string node)
 {
     private readonly Random _random = world.NewRandom($"runs of {node}");
     private bool _hadFlip;
+    private RunWork _work;
 
     /// <summary>Of the running process, or of the last one.</summary>
     public RunStorage Storage { get; private set; } = null!;
@@ -23,29 +25,35 @@ internal sealed class SimulatedRuns(World world, string node)
     /// <summary>Whether a bit has flipped on the disk since the last scrub.</summary>
     public bool NeedsScrub { get; private set; }
 
-    public RunWork Work { get; private set; }
+    public RunWork Work => _work + new RunWork(0, 0, Storage?.Cache.Misses ?? 0);
 
+    public RunSizes DrawSizes() =>
+        new()
+        {
+            BlockBytes = 32 << _random.Next(4),
+            SectionBytes = 128 << _random.Next(4),
+            FileBytes = 512 << _random.Next(6),
+        };
+
+    /// <summary>For a process that is no whole node.</summary>
     public void Start(SimulatedProcess process, MemoryGuard memory, FaultyFileSystem disk)
     {
-        Storage = new(memory, fetch =>
+        var storage = new RunStorage(memory, fetch => world.Schedule(AnyTime(), process, fetch))
         {
-            Work += new RunWork(0, 0, 1, 0);
-            world.Schedule(AnyTime(), process, fetch);
-        })
-        {
-            Sizes = new()
-            {
-                BlockBytes = 32 << _random.Next(4),
-                SectionBytes = 128 << _random.Next(4),
-                FileBytes = 512 << _random.Next(6),
-            },
+            Sizes = DrawSizes(),
             FoundDamage = damage =>
             {
-                Work += new RunWork(0, 0, 0, 1);
                 if (!_hadFlip)
                     world.Fail($"{node} finds damage on a sound disk: {damage.Message}");
             },
         };
+        Drive(storage, process, disk, "/");
+    }
+
+    /// <summary>Works on the runs of the replicas under a directory, until their process dies.</summary>
+    public void Drive(RunStorage storage, SimulatedProcess process, FaultyFileSystem disk, string replicas)
+    {
+        (_work, Storage) = (Work, storage);
         Storage.Cache.FixedCapacity = 512 << _random.Next(7);
         Later(Round);
 
@@ -61,13 +69,13 @@ internal sealed class SimulatedRuns(World world, string node)
             if (owner.TableBytes > 0)
             {
                 owner.Freeze();
-                Work += new RunWork(1, 0, 0, 0);
+                _work += new RunWork(1, 0, 0);
                 Later(owner.FlushFrozen);
             }
 
             if (owner.BeginMerge(looksForGarbage: _random.Next(8) == 0) is { } merge)
             {
-                Work += new RunWork(0, 1, 0, 0);
+                _work += new RunWork(0, 1, 0);
                 Later(() =>
                 {
                     using (merge)
@@ -81,8 +89,8 @@ internal sealed class SimulatedRuns(World world, string node)
                 replica.Checkpoint(pace: null, CancellationToken.None);
             if (NeedsScrub && _random.Next(6) == 0)
             {
-                foreach (var directory in disk.ListDirectories("/"))
-                    Storage.Scrub(disk, $"/{directory}", _ => true);
+                foreach (var directory in disk.ListDirectories(replicas))
+                    Storage.Scrub(disk, Path.Combine(replicas, directory), _ => true);
                 NeedsScrub = false;
             }
         }
@@ -117,13 +125,8 @@ internal sealed class SimulatedRuns(World world, string node)
 }
 
 /// <summary>How much of the work with runs a simulation has reached.</summary>
-internal readonly record struct RunWork(int Flushes, int Merges, int Fetches, int DamagedFiles)
+internal readonly record struct RunWork(int Flushes, int Merges, long Fetches)
 {
     public static RunWork operator +(RunWork left, RunWork right) =>
-        new(
-            left.Flushes + right.Flushes,
-            left.Merges + right.Merges,
-            left.Fetches + right.Fetches,
-            left.DamagedFiles + right.DamagedFiles
-        );
+        new(left.Flushes + right.Flushes, left.Merges + right.Merges, left.Fetches + right.Fetches);
 }

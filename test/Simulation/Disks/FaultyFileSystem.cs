@@ -196,7 +196,7 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(DiskOperationKind.Rename, from);
-            _ = File(from);
+            _ = TryFind(from) ?? throw new FileNotFoundException(from, from);
             if (ForeignUseOf(from) == ForeignUse.Lasting || !CanReplace(to))
                 throw InUse("rename", from);
             Parent(from).Rename(Path.GetFileName(from), Path.GetFileName(to));

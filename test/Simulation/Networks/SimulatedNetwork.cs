@@ -59,7 +59,7 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     /// <param name="to">Name of the process that is asked: whichever bears it when the request arrives.</param>
     /// <param name="request">What it is asked; nobody but the trace reads it.</param>
     /// <param name="handle">Runs as the process that is asked.</param>
-    /// <param name="patience">After it the answer is null, whatever becomes of the request.</param>
+    /// <param name="timeout">After it the answer is null, whatever becomes of the request.</param>
     /// <param name="mayRepeat">
     /// Whether the request may arrive twice; clients' requests do not, since nobody but a client sends one again.
     /// </param>
@@ -68,13 +68,13 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
         string to,
         object request,
         Func<ValueTask<TAnswer>> handle,
-        TimeSpan patience,
+        TimeSpan timeout,
         bool mayRepeat
     )
         where TAnswer : class
     {
         var answered = new TaskCompletionSource<TAnswer?>();
-        world.Schedule(patience, from, () => answered.TrySetResult(null));
+        world.Schedule(timeout, from, () => answered.TrySetResult(null));
         Send(new(from.Name, to, request), onlyTo: null, mayRepeat, process =>
             Answer(process, from, request, handle, answered)
         );

@@ -3,13 +3,13 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Control;
-using GrainDb.Simulation.Transactions;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>Coincidences in the search for an outcome, which chance alone would take too long to find.</summary>
-internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory history)
+internal sealed class OutcomeScenarios(SimulatedCluster cluster, RequestHistory history)
 {
     private const string Key = "g";
     private const string Client = "scenario";
@@ -30,7 +30,7 @@ internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory hi
         var write = history.Write(Client, [(Key, default)]);
         Await(home, async node =>
         {
-            var transaction = node.Requests.Coordinators.Begin(IsolationLevel.Serializable);
+            var transaction = node.Coordinators.Begin(IsolationLevel.Serializable);
             write.Transaction = transaction.Id;
             await transaction.WriteAsync(RequestHistory.Keyspace.Name, write.KeyWrites.Single(), Timeout, None);
         });
@@ -43,7 +43,7 @@ internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory hi
         cluster.Wait(TimeSpan.FromSeconds(2));
         cluster.Network.HoldsUp = message =>
         {
-            if (message.Content is not ControlCalls.Fence)
+            if (message.Content is not SimulatedCalls.Fence)
                 return TimeSpan.Zero;
             if (cluster.Network.Drops is null)
             {
@@ -124,7 +124,7 @@ internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory hi
         cluster.HealNetwork();
         Await(asked, FindAllAsync);
 
-        Task FindAllAsync(ControlNode node) =>
+        Task FindAllAsync(NodeProcess node) =>
             Task.WhenAll(
                 history
                     .Writes.Where(write => !write.Transaction.IsNone)
@@ -148,7 +148,7 @@ internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory hi
         return (names[0], names[1]);
     }
 
-    private async Task PutAsync(ControlNode node, AtomicWrite write)
+    private async Task PutAsync(NodeProcess node, AtomicWrite write)
     {
         var result = await node.Requests.Keys.WriteAsync(
             RequestHistory.Keyspace.Name,
@@ -160,13 +160,13 @@ internal sealed class OutcomeScenarios(ControlCluster cluster, RequestHistory hi
         history.Answer(write, result.Failure, result.Version);
     }
 
-    private async Task TransactAsync(ControlNode node, AtomicWrite write)
+    private async Task TransactAsync(NodeProcess node, AtomicWrite write)
     {
         var result = await node.Requests.OneRequest.RunAsync(write.ToRequest(), Timeout, None);
         history.Answer(write, result.Failure, result.Committed ? result.CommitTimestamp : Timestamp.Zero);
     }
 
-    private void Await(string name, Func<ControlNode, Task> work)
+    private void Await(string name, Func<NodeProcess, Task> work)
     {
         var hasEnded = false;
         cluster.Begin(cluster[name], async node =>

@@ -3,7 +3,8 @@ using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Clients;
+using GrainDb.Simulation.Hosting;
 using static GrainDb.Simulation.Requests.RequestHistory;
 
 namespace GrainDb.Simulation.Requests;
@@ -124,7 +125,7 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         var invoked = history.Now;
         var isolation = process.Any([IsolationLevel.Serializable, IsolationLevel.Snapshot]);
         var begun = await process.CallAsync<TransactionView>(process.AnyNode(), "begin", timeout, node =>
-            new(node.Requests.Coordinators.Begin(isolation).View)
+            new(node.Coordinators.Begin(isolation).View)
         );
         if (begun is null)
             return;
@@ -170,11 +171,11 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
     private Task<ReadResult?> ReadAsync(TransactionId id, string key, TimeSpan timeout) =>
         process.CallAsync<ReadResult>(process.AnyNode(), $"read {key} in {id}", timeout, node =>
         {
-            var call = node.Requests.Coordinators.CallAsync(
+            var call = node.Coordinators.CallAsync(
                 "read in",
                 id,
                 new(node.Time, timeout),
-                ReadResult.Failed(ControlCoordinators.Missing),
+                ReadResult.Failed(SimulatedCoordinators.Missing),
                 (found, left) => found.ReadAsync(Data, Bytes(key), left, None).AsTask()
             );
             return new(node.Requests.Outcomes.ReadAsync(id, call));
@@ -184,11 +185,11 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         process.CallAsync(process.AnyNode(), $"write in {id}", timeout, async node =>
         {
             var budget = new TimeBudget(node.Time, timeout);
-            var call = node.Requests.Coordinators.CallAsync<Failure?>(
+            var call = node.Coordinators.CallAsync<Failure?>(
                 "write in",
                 id,
                 budget,
-                ControlCoordinators.Missing,
+                SimulatedCoordinators.Missing,
                 (found, left) => found.WriteAsync(Data, put, left, None).AsTask()
             );
             return new Refusal(await node.Requests.Outcomes.WriteAsync(id, call, budget, None));

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Requests;
@@ -15,9 +15,8 @@ internal sealed class RequestHistory(World world)
     /// <summary>Few keys, so that clients meet. They begin in three ranges.</summary>
     public static readonly string[] Keys = ["a", "d", "g", "j", "m", "r", "u", "x"];
 
-    public static readonly KeyspaceDescriptor Keyspace = new()
+    public static readonly KeyspaceDescriptor Keyspace = DataKeyspace.Descriptor with
     {
-        Name = ControlKeys.Keyspace,
         ReplicationFactor = 3,
         SplitKeys = ["h"u8.ToArray(), "p"u8.ToArray()],
     };

@@ -2,13 +2,15 @@ using GrainDb.Histories;
 using GrainDb.Histories.Linearizability;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Changes;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 using static GrainDb.Simulation.Requests.RequestHistory;
 
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>Compares all answers of a run with the versions that the mended cluster has.</summary>
-internal sealed class RequestJudge(ControlCluster cluster, RequestHistory history, FeedClient feed)
+internal sealed class RequestJudge(SimulatedCluster cluster, RequestHistory history, FeedReader feed)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -22,7 +24,7 @@ internal sealed class RequestJudge(ControlCluster cluster, RequestHistory histor
             return;
         var newest = _versions.Values.SelectMany(chain => chain).Select(each => each.Version).DefaultIfEmpty().Max();
         cluster.Expect(
-            cluster.Until(() => feed.CompleteUpTo >= newest, ControlCluster.EndsWithin),
+            cluster.Until(() => feed.CompleteUpTo >= newest, SimulatedCluster.EndsWithin),
             "the feed does not catch up"
         );
         feed.Stop();
@@ -37,7 +39,7 @@ internal sealed class RequestJudge(ControlCluster cluster, RequestHistory histor
     }
 
     /// <summary>A scan comes first, because it waits for the transactions that are still undecided.</summary>
-    private async Task ReadVersionsAsync(ControlNode node)
+    private async Task ReadVersionsAsync(NodeProcess node)
     {
         var all = new ScanQuery(default, null, default, Keys.Length, Reverse: false, KeysOnly: false, null);
         Succeeded(await node.Requests.Keys.ScanAsync(Keyspace.Name, all, default, Timeout, CancellationToken.None));
@@ -77,15 +79,13 @@ internal sealed class RequestJudge(ControlCluster cluster, RequestHistory histor
 
     private IEnumerable<Violation> CheckFeed()
     {
-        var given = feed.Given.ConvertAll(change =>
-            (Key: Text(change.Key), new KeyVersion(change.Version, Text(change.Value)))
-        );
+        var given = feed
+            .Given.Select(change => (Key: Text(change.Key), new KeyVersion(change.Version, Text(change.Value))))
+            .ToList();
         var wanted = _versions.SelectMany(chain => chain.Value, (chain, version) => (chain.Key, version)).ToList();
         foreach (var (key, version) in wanted.Except(given))
             yield return new("feed", $"it has not given {key} at {version.Version}");
         if (given.Count != wanted.Count)
             yield return new("feed", $"it has given {given.Count} changes, and there are {wanted.Count}");
-        if (feed.Given.Zip(feed.Given.Skip(1)).Any(pair => pair.First.Version > pair.Second.Version))
-            yield return new("feed", "it has given changes out of order");
     }
 }

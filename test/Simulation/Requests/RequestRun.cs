@@ -1,10 +1,13 @@
-using GrainDb.Simulation.Control;
+using GrainDb.Engine.Catalog;
+using GrainDb.Simulation.Changes;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Leases;
 
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>
-/// Clients on nodes with the real control plane and the real request path, from one seed. Things break, everything is
+/// Transactions, scans, a feed and leases on nodes with the product's times, from one seed. Things break, everything is
 /// mended, and then each answer is compared with the versions that the database has.
 /// </summary>
 internal static class RequestRun
@@ -16,14 +19,15 @@ internal static class RequestRun
     {
         var world = new World(seed, trace);
         var kind = seed & 7;
-        var cluster = new ControlCluster(world, [.. Enumerable.Repeat("local", kind < 2 ? 3 : 5)]);
-        if (!cluster.HasFailed)
-            cluster.Create(RequestHistory.Keyspace);
+        using var cluster = new SimulatedCluster(world, Draw(kind, world.NewRandom("profile")));
+        cluster.Data.Keys.UnionWith(RequestHistory.Keys);
+        cluster.Create(RequestHistory.Keyspace, LeaseClient.Keyspace, SystemKeyspaces.LeasesKeyspace(region: null));
+        cluster.BeginTroubles();
         if (cluster.HasFailed)
             return world.Failures[0];
 
         var history = new RequestHistory(world);
-        var feed = new FeedClient(new(cluster, "feed"), cluster.Catalog.Version);
+        var feed = new FeedReader(cluster, number: 1);
         var scenarios = new OutcomeScenarios(cluster, history);
         if (kind == 5)
             scenarios.GiveUpDuringSplit();
@@ -36,14 +40,25 @@ internal static class RequestRun
             .ToList();
         clients.ForEach(client => client.Start());
         feed.Start();
+        new LeaseClient(cluster, new(cluster, "holder")).Start();
         new RequestTroubles(cluster).Run();
         clients.ForEach(client => client.Stop());
         cluster.Expect(
-            cluster.Until(() => clients.TrueForAll(client => client.HasEnded), ControlCluster.EndsWithin),
+            cluster.Until(() => clients.TrueForAll(client => client.HasEnded), SimulatedCluster.EndsWithin),
             "a client's request does not end"
         );
         cluster.AwaitJobs();
+        LeaseClient.ExpectNoKeys(cluster);
         new RequestJudge(cluster, history, feed).Judge(before: kind == 7 ? scenarios.AskAfterDeadlines : null);
         return world.Failures.FirstOrDefault();
     }
+
+    /// <summary>The scenarios at the start of a run need nodes that live.</summary>
+    private static Profile Draw(int kind, Random random) =>
+        Profile.WithUsualTimes(kind < 2 ? 3 : 5) with
+        {
+            HasRuns = random.Next(3) == 0,
+            IsWindows = kind < 5 && random.Next(4) == 0,
+            CrashPerFileOperation = kind < 5 && random.Next(3) == 0 ? 0.001 : 0,
+        };
 }

@@ -1,19 +1,20 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
-using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>Breaks things under the clients, also a majority, and mends everything in the end.</summary>
-internal sealed class RequestTroubles(ControlCluster cluster)
+internal sealed class RequestTroubles(SimulatedCluster cluster)
 {
     private const int Troubles = 10;
 
     private static readonly TimeSpan LongestAbsence = TimeSpan.FromSeconds(7);
 
     private readonly HashSet<string> _away = [];
+    private readonly DiskTroubles _disks = new(cluster);
 
     private Random Random => cluster.Random;
 
@@ -22,11 +23,14 @@ internal sealed class RequestTroubles(ControlCluster cluster)
         Action<string>[] all =
         [
             node => TakeAway(node, cluster.Kill),
-            node => TakeAway(node, cluster.LosePower),
+            node => TakeAway(node, name => cluster.MachineOf(name).LosePower()),
             node => TakeAway(node, name => cluster.Cut(name)),
             CutBriefly,
             node => cluster[node].Process.Pause(TimeSpan.FromSeconds(2.5 * Random.NextDouble())),
             SetClock,
+            BreakDisk,
+            BreakDisk,
+            BreakDisk,
             _ => SpoilNetwork(),
             _ => Split(),
             _ => Split(),
@@ -45,17 +49,12 @@ internal sealed class RequestTroubles(ControlCluster cluster)
         }
 
         cluster.Until(() => _away.Count == 0, LongestAbsence);
-        cluster.HealNetwork();
+        cluster.Mend();
         cluster.Wait(TimeSpan.FromSeconds(1));
     }
 
-    /// <summary>Asks the leader of a key's range to split it there. The split may never begin.</summary>
-    public static void Split(ControlCluster cluster, byte[] key)
-    {
-        var range = cluster.Catalog.FindKeyspace(RequestHistory.Keyspace.Name)!.Find(key).Id;
-        if (cluster.Leading(range) is { } name && cluster[name].Replicas.FindLeader(range) is { } leader)
-            cluster.Begin(cluster[name], node => node.Splits.SplitAsync(leader, key, CancellationToken.None));
-    }
+    public static void Split(SimulatedCluster cluster, byte[] key) =>
+        Splitter.Split(cluster, cluster.Data.Map.Find(key).Id, key);
 
     private void Split() => Split(cluster, [(byte)('b' + Random.Next(23))]);
 
@@ -63,7 +62,7 @@ internal sealed class RequestTroubles(ControlCluster cluster)
     {
         var range = cluster.Any(cluster.Catalog.FindKeyspace(RequestHistory.Keyspace.Name)!.Ranges).Id;
         string[] target = [.. cluster.Names.OrderBy(_ => Random.Next()).Take(3)];
-        cluster.Begin(cluster.Any(cluster.Running), node =>
+        cluster.Begin(cluster[cluster.Any(cluster.Names)], node =>
             node.Catalog.UpdateAsync(
                 view =>
                     view.Moves.Any() || view.Splits.Any()
@@ -89,6 +88,8 @@ internal sealed class RequestTroubles(ControlCluster cluster)
         });
     }
 
+    private void BreakDisk(string node) => _disks.Make(cluster.Any(DiskTroubles.All), cluster.MachineOf(node));
+
     private void CutBriefly(string node)
     {
         if (Random.Next(2) == 0)
@@ -103,7 +104,8 @@ internal sealed class RequestTroubles(ControlCluster cluster)
     {
         var clocks = cluster[node].Machine.Clocks;
         clocks.WallOffset =
-            TimeSpan.FromHours(clocks.WallOffset.Hours) + (Profile.MaxClockOffset * Random.NextDouble());
+            TimeSpan.FromHours(Math.Round(clocks.WallOffset.TotalHours))
+            + (Profile.MaxClockOffset * (Random.NextDouble() - 0.5));
     }
 
     private void SpoilNetwork()

@@ -8,7 +8,7 @@ namespace GrainDb.Simulation.Transactions;
 internal sealed class AcknowledgedWrites(SimulatedCluster cluster)
 {
     private readonly ILookup<string, (long Returned, Timestamp Version)> _writes = cluster
-        .History.Snapshot()
+        .Data.History.Snapshot()
         .Where(operation =>
             operation is { Outcome: OperationOutcome.Ok, Kind: not OperationKind.Read }
             && (operation.Kind == OperationKind.Put || operation.Existed == true)
@@ -16,7 +16,7 @@ internal sealed class AcknowledgedWrites(SimulatedCluster cluster)
         .Select(operation => (operation.Key, operation.Returned, operation.Version))
         .Concat(
             cluster
-                .Recorder.Finished.Where(finished => finished.Transaction.Outcome == OperationOutcome.Ok)
+                .Data.Recorder.Finished.Where(finished => finished.Transaction.Outcome == OperationOutcome.Ok)
                 .SelectMany(finished =>
                     finished.Written.Select(key =>
                         (Key: key, finished.Transaction.Returned, Version: finished.Transaction.CommitTimestamp)

@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Histories;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transactions;
@@ -18,8 +19,8 @@ internal sealed partial class TransactionClient
     /// </summary>
     private async Task GivenUpAsync()
     {
-        var key = _cluster.Areas[0].Key($"g{_process.Name}-{++_givenUp:00}");
-        var (node, other) = (AnyNode(), AnyNode());
+        var key = _cluster.Data.Areas[0].Key($"g{_process.Name}-{++_givenUp:00}");
+        var (node, other) = (_cluster.Machines[^1], AnyNode());
         var session = await TransactionSession.BeginAsync(
             _cluster,
             _process,
@@ -31,19 +32,19 @@ internal sealed partial class TransactionClient
         if (!session.IsSound || node == other)
             return;
         session.Write(key, Recorder.NextValue());
-        node.Process!.Pause(LongPause);
+        node.Process.Pause(LongPause);
         var resumes = _cluster.World.Now + LongPause.Ticks;
         await session.CommitAsync();
         if (_random.Next(2) == 0)
         {
-            _cluster.Splitter!.Insist(_cluster.RangeOf(key), Encoding.UTF8.GetBytes(key)); // while the ranges are asked
+            Splitter.Insist(_cluster, _cluster.Data.RangeOf(key), Encoding.UTF8.GetBytes(key)); // while the ranges are asked
             await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(500)), _clock);
         }
 
         for (var attempts = 3; attempts > 0 && session.Outcome == OperationOutcome.Unknown; attempts--)
             await session.GiveUpAsync(other);
         if (session.Outcome == OperationOutcome.NotApplied)
-            _cluster.Splitter!.Insist(_cluster.RangeOf(key), Encoding.UTF8.GetBytes(key));
+            Splitter.Insist(_cluster, _cluster.Data.RangeOf(key), Encoding.UTF8.GetBytes(key));
         await Task.Delay(new TimeSpan(Math.Max(0, resumes - _cluster.World.Now)) + TimeSpan.FromSeconds(1), _clock);
         Recorder.Finish(session.Finish());
     }

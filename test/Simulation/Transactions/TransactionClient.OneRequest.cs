@@ -4,8 +4,9 @@ using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transactions;
 
@@ -47,13 +48,8 @@ internal sealed partial class TransactionClient
     private async Task CheckedRequestAsync()
     {
         var seen = AnyArea().Key(_random.Next(_cluster.Profile.Keys));
-        var bytes = Encoding.UTF8.GetBytes(seen);
-        var read = await AtLeaderAsync(
-            seen,
-            $"read {seen}",
-            (leader, generation) => leader.ReadAsync(new RangeRead(bytes, Timestamp.Zero, generation)),
-            ReadResult.Failed
-        );
+
+        var read = await GetAsync(seen);
         var keys = AnyRegisters().Where(key => key.Key != seen).ToList();
         if (read is not { Failure: null } || keys.Count == 0)
             return;
@@ -100,7 +96,7 @@ internal sealed partial class TransactionClient
             }
         );
         var operations = keys.ConvertAll(key =>
-            _cluster.History.Invoke(
+            _cluster.Data.History.Invoke(
                 new Operation
                 {
                     Client = _process.Name,
@@ -145,7 +141,7 @@ internal sealed partial class TransactionClient
         Recorder.Registers.Update(transaction);
         if (outcome != OperationOutcome.Unknown)
             operations.ForEach(operation =>
-                _cluster.History.Return(
+                _cluster.Data.History.Return(
                     operation with
                     {
                         Outcome = outcome,
@@ -261,7 +257,7 @@ internal sealed partial class TransactionClient
             _process,
             node.Name,
             "one request",
-            async () => await node.Transactions!.TransactAsync(request, TimeSpan.FromSeconds(2)),
+            () => node.Program.Requests.OneRequest.RunAsync(request, TimeSpan.FromSeconds(2), CancellationToken.None),
             TimeSpan.FromMilliseconds(2300),
             mayRepeat: false
         );

@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Text;
-using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Ring;
 using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Clients;
+using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -27,6 +28,8 @@ internal sealed partial class TransactionClient
     /// <summary>Elements of all lists after which new lists are begun.</summary>
     private const int ElementsPerGeneration = 250;
 
+    private static readonly TimeSpan KeyTimeout = TimeSpan.FromSeconds(1);
+
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
     private readonly TimeProvider _clock;
@@ -39,7 +42,7 @@ internal sealed partial class TransactionClient
         var name = $"buyer{number}";
         _random = cluster.World.NewRandom(name);
         _process = new SimulatedProcess(cluster.World, name, _random);
-        _clock = new NetworkClock(_process);
+        _clock = new NodeClock(_process, new(), _random);
         cluster.Network.Attach(_process);
         _process.Start(WorkAsync);
     }
@@ -50,7 +53,7 @@ internal sealed partial class TransactionClient
     /// <summary>Transactions that committed.</summary>
     public int Succeeded { get; private set; }
 
-    private TransactionRecorder Recorder => _cluster.Recorder;
+    private TransactionRecorder Recorder => _cluster.Data.Recorder;
 
     private async Task WorkAsync()
     {
@@ -87,11 +90,11 @@ internal sealed partial class TransactionClient
         IsDone = true;
     }
 
-    private SimulatedNode AnyNode() => _cluster.Nodes.ElementAt(_random.Next(_cluster.Nodes.Count));
+    private Machine AnyNode() => _cluster.Machines[_random.Next(_cluster.Machines.Length)];
 
     private IsolationLevel AnyLevel() => _random.Next(2) == 0 ? IsolationLevel.Snapshot : IsolationLevel.Serializable;
 
-    private KeyArea AnyArea() => _cluster.Areas[_random.Next(_cluster.Areas.Count)];
+    private KeyArea AnyArea() => _cluster.Data.Areas[_random.Next(_cluster.Data.Areas.Count)];
 
     private string AnyList()
     {
@@ -101,16 +104,16 @@ internal sealed partial class TransactionClient
 
     private string ListKey(int generation, int list) =>
         _cluster
-            .Areas[list % _cluster.Areas.Count]
+            .Data.Areas[list % _cluster.Data.Areas.Count]
             .Key(string.Create(CultureInfo.InvariantCulture, $"a{generation}-{list}"));
 
     /// <summary>Reads all lists of an area by one scan, which may cross the border between two ranges.</summary>
     private async Task ScanListsAsync(TransactionSession session)
     {
-        var (generation, first) = (Recorder.Elements / ElementsPerGeneration, _random.Next(_cluster.Areas.Count));
+        var (generation, first) = (Recorder.Elements / ElementsPerGeneration, _random.Next(_cluster.Data.Areas.Count));
         var keys = Enumerable
             .Range(0, Lists)
-            .Where(list => list % _cluster.Areas.Count == first)
+            .Where(list => list % _cluster.Data.Areas.Count == first)
             .Select(list => ListKey(generation, list))
             .ToList();
         if (keys.Count == 0)
@@ -184,12 +187,7 @@ internal sealed partial class TransactionClient
             }
         );
         var bytes = Encoding.UTF8.GetBytes(key);
-        var read = await AtLeaderAsync(
-            key,
-            $"read {key}",
-            (leader, generation) => leader.ReadAsync(new RangeRead(bytes, Timestamp.Zero, generation)),
-            ReadResult.Failed
-        );
+        var read = await GetAsync(key);
         if (read is not { Failure: null })
         {
             Recorder.Lists.Update(
@@ -220,11 +218,8 @@ internal sealed partial class TransactionClient
             condition,
             null
         );
-        var result = await AtLeaderAsync(
-            key,
-            $"append {element} to {key}",
-            (leader, generation) => leader.WriteAsync(new RangeWrite([write], generation)),
-            WriteResult.Failed
+        var result = await CallAsync($"append {element} to {key}", keys =>
+            keys.WriteAsync(DataKeyspace.Name, write, default, KeyTimeout, CancellationToken.None)
         );
         transaction = transaction with
         {
@@ -268,9 +263,9 @@ internal sealed partial class TransactionClient
         for (var reads = 1 + _random.Next(4); reads > 0; reads--)
         {
             var key = AnyList();
-            var (range, descriptor) = _cluster.Catalog.Map.At(Encoding.UTF8.GetBytes(key));
+            var range = _cluster.Data.RangeOf(key);
             var node = AnyNode();
-            var request = new RangeRead(Encoding.UTF8.GetBytes(key), at, descriptor.Generation)
+            var request = new RangeRead(Encoding.UTF8.GetBytes(key), at, range.Descriptor.Generation)
             {
                 Consistency = new ReadConsistency(ReadLevel.Eventual, default, default, LocalOnly: true),
             };
@@ -278,7 +273,7 @@ internal sealed partial class TransactionClient
                 _process,
                 node.Name,
                 $"read {key} at {at}",
-                () => SimulatedClient.ReadAtFollowerAsync(range, node, request),
+                () => node.Program.Node.Reads.ReadAsync(range.Id, request),
                 TimeSpan.FromMilliseconds(500),
                 mayRepeat: false
             );
@@ -337,7 +332,7 @@ internal sealed partial class TransactionClient
                 session.Did(TransactionStep.Write(key, long.Parse(value, CultureInfo.InvariantCulture)));
                 if (attempt == 1)
                     operations.Add(
-                        _cluster.History.Invoke(
+                        _cluster.Data.History.Invoke(
                             new Operation
                             {
                                 Client = _process.Name,
@@ -360,7 +355,7 @@ internal sealed partial class TransactionClient
             // says who wrote.
             if (session.Outcome != OperationOutcome.Unknown && (attempt == 1 || session.Outcome == OperationOutcome.Ok))
                 operations.ForEach(operation =>
-                    _cluster.History.Return(
+                    _cluster.Data.History.Return(
                         operation with
                         {
                             Outcome = session.Outcome,
@@ -417,7 +412,7 @@ internal sealed partial class TransactionClient
     private string Account(int number) => AccountOf(_cluster, number);
 
     private static string AccountOf(SimulatedCluster cluster, int number) =>
-        cluster.Areas[number % cluster.Areas.Count].Key($"b{number}");
+        cluster.Data.Areas[number % cluster.Data.Areas.Count].Key($"b{number}");
 
     /// <summary>Swaps two neighbours of the ring, or looks at it whole. Whoever finds none makes it.</summary>
     private async Task RingAsync()
@@ -468,29 +463,32 @@ internal sealed partial class TransactionClient
     }
 
     public static string RingNode(SimulatedCluster cluster, int number) =>
-        cluster.Areas[number % cluster.Areas.Count].Key($"r{number}");
+        cluster.Data.Areas[number % cluster.Data.Areas.Count].Key($"r{number}");
 
     public static int Ring => RingNodes;
 
-    private Task<T?> AtLeaderAsync<T>(
-        string key,
-        string what,
-        Func<RangeLeader, long, ValueTask<T>> call,
-        Func<Failure, T> failed
-    )
+    private Task<ReadResult?> GetAsync(string key) =>
+        CallAsync($"read {key}", keys =>
+            keys.ReadAsync(
+                DataKeyspace.Name,
+                Encoding.UTF8.GetBytes(key),
+                default,
+                default,
+                KeyTimeout,
+                CancellationToken.None
+            )
+        );
+
+    private Task<T?> CallAsync<T>(string what, Func<IKeyValueStore, ValueTask<T>> call)
         where T : class
     {
-        var (range, descriptor) = _cluster.Catalog.Map.At(Encoding.UTF8.GetBytes(key));
-        var node = range.Director.Placed ?? AnyNode();
+        var node = AnyNode();
         return _cluster.Network.CallAsync(
             _process,
             node.Name,
             what,
-            async () =>
-                node.LeadersOf(range) is [.., var leader]
-                    ? await call(leader, descriptor.Generation)
-                    : failed(Failure.NotApplied(ErrorCode.Unavailable, "no leader here")),
-            TimeSpan.FromSeconds(1),
+            () => call(node.Program.Requests.Keys),
+            KeyTimeout * 1.3,
             mayRepeat: false
         );
     }

@@ -26,7 +26,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
     {
         // What others did one after the other, without a key in common, a third may see the other way round: no order
         // of real time for cycles.
-        var recorder = cluster.Recorder;
+        var recorder = cluster.Data.Recorder;
         return AppendChecker
             .Check(recorder.Lists.Snapshot(), isRealTime: false)
             .Select(anomaly => $"lists: {anomaly}")
@@ -56,7 +56,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
     /// </summary>
     private IEnumerable<string> FalseConflicts()
     {
-        var all = cluster.Recorder.Finished;
+        var all = cluster.Data.Recorder.Finished;
         var committed = all.Where(each => !each.Id.IsNone && each.Transaction.Outcome == OperationOutcome.Ok)
             .Select(each => (Name: $"{each.Id}", each.Transaction))
             .ToList();
@@ -76,7 +76,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
     private IEnumerable<string> Overlooked()
     {
         var acknowledged = new AcknowledgedWrites(cluster);
-        foreach (var finished in cluster.Recorder.Finished.Where(finished => !finished.Transaction.IsStaleRead))
+        foreach (var finished in cluster.Data.Recorder.Finished.Where(finished => !finished.Transaction.IsStaleRead))
         {
             foreach (var key in finished.Seen.Keys)
             {
@@ -131,17 +131,17 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
             yield return $"honest outcomes: it is there at {commit}: {finished.Transaction}";
         foreach (var broken in commit.IsZero || finished.ReadTimestamp.IsZero ? [] : CompareSnapshot(finished, commit))
             yield return broken;
-        foreach (var range in cluster.Ranges)
+        foreach (var range in cluster.Data.Ranges)
         {
             if (replicas(range).Transactions.FindOutcome(finished.Id) is { } outcome && outcome != commit)
-                yield return $"decisions: range {range.Descriptor.Id} says {outcome}, the data {commit}: "
+                yield return $"decisions: range {range.Id} says {outcome}, the data {commit}: "
                     + $"{finished.Transaction}";
         }
 
         if (
             !commit.IsZero
             && cluster.World.Elapsed < TransactionLimits.MaxDuration + TransactionLimits.RetryWindow
-            && cluster.Ranges.All(range =>
+            && cluster.Data.Ranges.All(range =>
                 replicas(range).Transactions.FindCommit(finished.Id) is null
                 && !replicas(range).Transactions.Commits.MayHaveForgotten(finished.Id)
             )
@@ -178,7 +178,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
     /// <summary>Transactions on registers, and everything that others did to these without one.</summary>
     private List<ClientTransaction> Registers()
     {
-        var transactions = cluster.Recorder.Registers.Snapshot().ToList();
+        var transactions = cluster.Data.Recorder.Registers.Snapshot().ToList();
         var inTransactions = transactions
             .SelectMany(transaction => transaction.Steps)
             .Where(step => step.Kind == StepKind.Write)
@@ -186,7 +186,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
             .ToHashSet();
         foreach (
             var operation in cluster
-                .History.Snapshot()
+                .Data.History.Snapshot()
                 .Where(operation => operation.Value is null || !inTransactions.Contains(operation.Value))
         )
         {
@@ -268,7 +268,7 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
             return known;
         var bytes = Encoding.UTF8.GetBytes(key);
         var versions = new List<MvccVersion>();
-        SimulatedRuns.History(replicas(cluster.RangeOf(key)), bytes, versions);
+        SimulatedRuns.History(replicas(cluster.Data.RangeOf(key)), bytes, versions);
         return _held[key] = [
             .. versions
                 .OrderBy(version => version.Timestamp)

@@ -1,10 +1,14 @@
 using System.Text;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Transactions;
 
@@ -20,7 +24,7 @@ internal sealed class TransactionSession
 
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedProcess _process;
-    private readonly SimulatedNode _node;
+    private readonly Machine _node;
     private readonly TransactionHistory _history;
     private readonly List<TransactionStep> _steps = [];
     private readonly Dictionary<string, KeyWrite> _writes = [];
@@ -28,12 +32,13 @@ internal sealed class TransactionSession
     private ClientTransaction _transaction;
     private Timestamp _readTimestamp;
     private bool _isRepeated;
+    private bool _hasStamp;
     private string? _conflict;
 
     private TransactionSession(
         SimulatedCluster cluster,
         SimulatedProcess process,
-        SimulatedNode node,
+        Machine node,
         TransactionHistory history,
         ClientTransaction transaction
     )
@@ -58,7 +63,7 @@ internal sealed class TransactionSession
     public static async Task<TransactionSession> BeginAsync(
         SimulatedCluster cluster,
         SimulatedProcess process,
-        SimulatedNode node,
+        Machine node,
         TransactionHistory history,
         IsolationLevel isolation,
         bool readOnly
@@ -76,13 +81,10 @@ internal sealed class TransactionSession
                 Invoked = cluster.World.Now,
             }
         );
-        var options = new TransactionOptions(isolation, readOnly, Timestamp.Zero, TransactionLimits.DefaultDuration);
-        var begun = await session.CallAsync(
-            "begin",
-            transactions => new ValueTask<TransactionBegun>(transactions.Begin(options)),
-            ReadTimeout
+        var begun = await session.CallAsync<TransactionCoordinator>(node, "begin", ReadTimeout, there =>
+            new(there.Coordinators.Begin(isolation, readOnly))
         );
-        if (begun is not { Failure: null })
+        if (begun is null)
             return session.Broken();
         (session.Id, session._readTimestamp) = (begun.Id, begun.ReadTimestamp);
         session._transaction = session._transaction with { Note = $"{begun.Id} on {node.Name}" };
@@ -99,7 +101,13 @@ internal sealed class TransactionSession
             return (Encoding.UTF8.GetString(own.Value.Span), default);
         var result = await CallAsync(
             $"read {key} for {Id}",
-            transactions => transactions.ReadAsync(Id, Encoding.UTF8.GetBytes(key), ReadTimeout),
+            transaction =>
+                transaction.ReadAsync(
+                    DataKeyspace.Name,
+                    Encoding.UTF8.GetBytes(key),
+                    ReadTimeout,
+                    CancellationToken.None
+                ),
             ReadTimeout + Margin
         );
         if (result is not { Failure: null })
@@ -134,7 +142,7 @@ internal sealed class TransactionSession
         );
         var result = await CallAsync(
             $"scan {prefix} for {Id}",
-            transactions => transactions.ScanAsync(Id, query, ReadTimeout),
+            transaction => transaction.ScanAsync(DataKeyspace.Name, query, ReadTimeout, CancellationToken.None),
             ReadTimeout + Margin
         );
         if (result is not { Failure: null, ResumeKey: null })
@@ -178,10 +186,11 @@ internal sealed class TransactionSession
     {
         if (!IsSound)
             return;
+        _hasStamp = stamp is not null;
         _history.Update(_transaction = _transaction with { Steps = [.. _steps] });
         var result = await CallAsync(
             $"commit {Id}",
-            transactions => transactions.CommitAsync(Id, [.. _writes.Values], stamp, CommitTimeout),
+            transaction => CommitAtAsync(transaction, stamp),
             CommitTimeout + Margin
         );
         if (result is { Failure: { Code: Interfaces.Errors.ErrorCode.TransactionConflict } conflict })
@@ -196,45 +205,32 @@ internal sealed class TransactionSession
     }
 
     /// <summary>Asks any node what became of it, where nobody said.</summary>
-    public async Task AskAsync(SimulatedNode node)
+    public async Task AskAsync(Machine node)
     {
         if (_transaction.Outcome != OperationOutcome.Unknown || Id.IsNone)
             return;
-        var found = await _cluster.Network.CallAsync(
-            _process,
-            node.Name,
-            $"what became of {Id}",
-            async () =>
-                new Told(
-                    node.Transactions is { } transactions
-                        ? await transactions.Ranges.FindOutcomeAsync(Id, ReadTimeout)
-                        : null
-                ),
-            ReadTimeout * 3,
-            mayRepeat: false
+        var found = await CallAsync(node, $"what became of {Id}", CommitTimeout + Margin, async there =>
+            (await there.Requests.Search.FindAsync(Id, apiKeyId: null, CommitTimeout, CancellationToken.None))!
         );
-        End(found);
+
+        // A view does not tell whether the commit was that of an earlier attempt with the same stamp.
+        if (found is { Status: TransactionStatus.Committed } && !_hasStamp)
+            End(OperationOutcome.Ok, found.CommitTimestamp);
+        else if (found is { Status: TransactionStatus.Aborted })
+            End(OperationOutcome.NotApplied);
     }
 
     /// <summary>Has it given up, where nobody said what became of it.</summary>
-    public async Task GiveUpAsync(SimulatedNode node)
+    public async Task GiveUpAsync(Machine node)
     {
         if (_transaction.Outcome != OperationOutcome.Unknown || Id.IsNone)
             return;
-        var found = await _cluster.Network.CallAsync(
-            _process,
-            node.Name,
-            $"give {Id} up",
-            async () =>
-                new Told(
-                    node.Transactions is { } transactions
-                        ? await transactions.Ranges.GiveUpAsync(Id, ReadTimeout)
-                        : null
-                ),
-            ReadTimeout * 3,
-            mayRepeat: false
-        );
-        End(found);
+        var answer = await CallAsync(node, $"give {Id} up", CommitTimeout + Margin, async there => new CallAnswer(
+            await there.Requests.Outcomes.RollbackAsync(Id, apiKeyId: null, CommitTimeout, CancellationToken.None),
+            Thrown: null
+        ));
+        if (answer is { Result: null })
+            End(OperationOutcome.NotApplied);
     }
 
     /// <summary>The end of the client's interest in it.</summary>
@@ -247,12 +243,6 @@ internal sealed class TransactionSession
             IsRepeated = _isRepeated,
             Conflict = _conflict,
         };
-    }
-
-    private void End(Told? told)
-    {
-        if (told?.Outcome is { } outcome)
-            End(outcome.IsZero ? OperationOutcome.NotApplied : OperationOutcome.Ok, outcome);
     }
 
     private void End(OperationOutcome outcome, Timestamp commit = default) =>
@@ -274,18 +264,39 @@ internal sealed class TransactionSession
         return this;
     }
 
-    private sealed record Told(Timestamp? Outcome);
+    /// <summary>Writes and commits in one call, because no write leaves the node before the commit.</summary>
+    private async ValueTask<CommitResult> CommitAtAsync(TransactionCoordinator transaction, IdempotencyStamp? stamp)
+    {
+        if (_cluster.Profile.Scenario == Scenario.GivenUp)
+            await _node.Program.Catalog.RefreshAsync(CancellationToken.None).Quietly(); // so it finds the new range
+        foreach (var write in _writes.Values)
+        {
+            if (
+                await transaction.WriteAsync(DataKeyspace.Name, write, CommitTimeout, CancellationToken.None) is
+                { } failure
+            )
+            {
+                await transaction.RollbackAsync(CommitTimeout, CancellationToken.None);
+                return CommitResult.Failed(failure);
+            }
+        }
 
-    private Task<T?> CallAsync<T>(string what, Func<NodeTransactions, ValueTask<T>> call, TimeSpan patience)
-        where T : class =>
-        _cluster.Network.CallAsync(
-            _process,
-            _node.Name,
-            what,
-            () => _node.Transactions is { } transactions ? call(transactions) : NeverAsync<T>(),
-            patience,
-            mayRepeat: false
+        return await _node.Program.Requests.Outcomes.CommitAsync(
+            Id,
+            apiKeyId: null,
+            stamp,
+            CommitTimeout,
+            CancellationToken.None
+        );
+    }
+
+    private Task<T?> CallAsync<T>(string what, Func<TransactionCoordinator, ValueTask<T>> call, TimeSpan timeout)
+        where T : class, IFailable<T> =>
+        CallAsync(_node, what, timeout, node =>
+            node.Coordinators.Find(Id) is { } found ? call(found) : new(T.Failed(SimulatedCoordinators.Missing))
         );
 
-    private static async ValueTask<T> NeverAsync<T>() => await new TaskCompletionSource<T>().Task;
+    private Task<T?> CallAsync<T>(Machine node, string what, TimeSpan timeout, Func<NodeProcess, ValueTask<T>> call)
+        where T : class =>
+        _cluster.Network.CallAsync(_process, node.Name, what, () => call(node.Program), timeout, mayRepeat: false);
 }

@@ -3,13 +3,14 @@ using System.Text;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
-using GrainDb.Simulation.Transactions;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Transcripts;
 
@@ -43,6 +44,7 @@ internal sealed class RangeWords(SimulatedCluster cluster, Transcript transcript
                 $"Refused: promised epoch {refused.PromisedEpoch}",
             AppendAnswer { Outcome: AppendOutcome.Gap or AppendOutcome.Conflict } lacking =>
                 $"{lacking.Outcome}: needs record {lacking.NextLsn}",
+            AppendAnswer { Outcome: AppendOutcome.Unable } unable => $"Unable: {unable.Detail}",
             AppendAnswer refused => $"{refused.Outcome}",
             FetchRequest fetch => $"FetchRequest: epoch {fetch.Epoch}, from record {fetch.From}",
             FetchAnswer { IsServed: true } fetched => $"Served: {Records(fetched.Records)}",
@@ -53,8 +55,8 @@ internal sealed class RangeWords(SimulatedCluster cluster, Transcript transcript
                 when answer.NextIndex == (request as SnapshotChunk)?.Count => "Accepted: complete",
             SnapshotAnswer answer => $"{answer.Outcome}: needs block {answer.NextIndex + 1}",
             ReleaseNotice release => $"ReleaseNotice: epoch {release.Epoch}",
-            RangeMessage asked => $"range {cluster.RangeOf(asked.Range).Name}: {Of(asked.Content, null)}",
-            RangeAnswer answer => Of(answer.Result, (request as RangeMessage)?.Content),
+            RangeMessage asked => $"range {cluster.Data.RangeOf(asked.Range).Name}: {Of(asked.Content, null)}",
+            CallAnswer answer => Of(answer.Result, (request as RangeMessage)?.Content),
             RangeWrite write => $"write {Writes(write.Writes)}",
             WriteResult { Failure: null } written => $"written, version {transcript.Text(written.Version)}",
             WriteResult { Failure: { } failure } => Of(failure),

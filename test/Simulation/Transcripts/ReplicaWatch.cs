@@ -20,9 +20,9 @@ internal sealed class ReplicaWatch(
     private readonly Dictionary<RangeLeader, bool> _leaders = [];
 
     /// <summary>What was last seen of a replica. It outlives the process that had it open.</summary>
-    private sealed class Seen(SimulatedNode node)
+    private sealed class Seen(Machine node)
     {
-        public SimulatedNode Node => node;
+        public Machine Node => node;
 
         public (Epoch, string, Guid) Promise { get; set; }
 
@@ -37,15 +37,15 @@ internal sealed class ReplicaWatch(
 
     public void Look()
     {
-        foreach (var node in cluster.Nodes.Where(node => node.IsUp && !node.Disk.Crashed))
+        foreach (var node in cluster.Machines.Where(node => node.IsUp && !node.Disk.Crashed))
         {
-            foreach (var replica in node.ReplicasOf(range))
+            if (node.ReplicaOf(range.Id) is { } replica)
                 Look(node, replica);
-            foreach (var leader in node.LeadersOf(range))
+            if (node.LeaderOf(range.Id) is { } leader)
                 Look(node, leader);
             foreach (
                 var gone in _replicas
-                    .Where(seen => seen.Value.Node == node && !node.Holds(seen.Key))
+                    .Where(seen => seen.Value.Node == node && !node.Holds(range.Id))
                     .Select(seen => seen.Key)
                     .ToList()
             )
@@ -56,7 +56,7 @@ internal sealed class ReplicaWatch(
         }
     }
 
-    private void Look(SimulatedNode node, ReplicaAcceptor acceptor)
+    private void Look(Machine node, ReplicaAcceptor acceptor)
     {
         if (!_replicas.TryGetValue(acceptor.Id, out var seen))
             _replicas.Add(acceptor.Id, seen = new Seen(node));
@@ -70,12 +70,12 @@ internal sealed class ReplicaWatch(
         if (replica.AppliedLsn > seen.Applied && seen.Log.ContainsKey(replica.AppliedLsn.Value))
             transcript.Does(
                 node.Name,
-                $"{(node.LeadersOf(range).Count > 0 ? "commits" : "applies")} up to {replica.AppliedLsn}"
+                $"{(node.LeaderOf(range.Id) is not null ? "commits" : "applies")} up to {replica.AppliedLsn}"
             );
         seen.Applied = replica.AppliedLsn;
     }
 
-    private void LookAtLog(SimulatedNode node, WriteAheadLog log, Seen seen)
+    private void LookAtLog(Machine node, WriteAheadLog log, Seen seen)
     {
         var dropped = seen
             .Log.Where(record => record.Key > log.LastLsn.Value || IsAnother(record))
@@ -108,9 +108,9 @@ internal sealed class ReplicaWatch(
             && epoch != record.Value;
     }
 
-    private void Look(SimulatedNode node, RangeLeader leader)
+    private void Look(Machine node, RangeLeader leader)
     {
-        var serves = leader is { HasLease: true, IsStopped: false } && range.Checks.HasServed(leader);
+        var serves = leader is { HasLease: true, IsStopped: false } && cluster.Checks.HasServed(leader);
         if (serves != _leaders.GetValueOrDefault(leader))
             transcript.Does(
                 node.Name,

@@ -37,7 +37,7 @@ internal static class ReplicationTranscripts
         scene.Transcript.Begin();
         scene.CutOff("node1");
         var unknown = scene.Write("node1", "kiwis", "3");
-        var successor = scene.Cluster.Node("node2").NewestOf(scene.Range)!;
+        var successor = scene.Cluster.MachineOf("node2").ReplicaOf(scene.Range.Id)!;
         scene.Until(() => successor.LeaseOverFor > TimeSpan.Zero);
         scene.Lead("node2", scene.Range);
         scene.Until(scene.Write("node2", "kiwis", "4"));
@@ -50,8 +50,8 @@ internal static class ReplicationTranscripts
     public static Scene Snapshot()
     {
         var scene = Led(new RangeScene(nodes: 3, windowBytes: 1024));
-        var (leader, late) = (scene.Cluster.Node("node1"), scene.Cluster.Node("node3"));
-        late.Crash(disk => disk.AfterProcessKill());
+        var (leader, late) = (scene.Cluster.MachineOf("node1"), scene.Cluster.MachineOf("node3"));
+        late.Kill();
 
         // So long does the log wait for a follower that fell silent.
         scene.Wait(ReplicationOptions.Default.RetainFor);
@@ -59,7 +59,7 @@ internal static class ReplicationTranscripts
         {
             scene.Until(scene.Write("node1", $"kiwis{write % 10}", $"{write}"));
             if (write % 100 == 0)
-                leader.Process!.Run(leader.Checkpoint);
+                leader.Checkpoint();
         }
 
         scene.Wait(Heartbeat);
@@ -77,9 +77,8 @@ internal static class ReplicationTranscripts
         scene.Wait(Heartbeat);
         scene.Transcript.Begin();
         scene.Transcript.Note("node4 is to take the place of node3");
-        var director = scene.Range.Director;
-        director.Replace(director.Serving!.Configuration.Voters.First(voter => voter.Node == "node3").Id);
-        scene.Wait(TimeSpan.FromSeconds(1.5));
+        scene.Cluster.Begin(scene.Cluster["node1"], node => scene.Range.Director.MoveAsync(node, "node3", "node4"));
+        scene.Wait(TimeSpan.FromSeconds(2));
         return scene;
     }
 

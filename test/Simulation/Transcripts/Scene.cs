@@ -8,7 +8,7 @@ namespace GrainDb.Simulation.Transcripts;
 /// </summary>
 internal abstract class Scene
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
 
     private readonly SimulatedProcess _client;
 
@@ -24,19 +24,22 @@ internal abstract class Scene
 
     protected abstract SimulatedNetwork Network { get; }
 
+    /// <summary>Ends the scene, and returns its transcript.</summary>
+    public virtual string End() => Transcript.ToString();
+
     /// <summary>The client asks a node.</summary>
     public Task<TResult?> Ask<TResult>(string node, object request, Func<ValueTask<TResult>> ask)
         where TResult : class
     {
         Task<TResult?>? asked = null;
-        _client.Run(() => asked = Network.CallAsync(_client, node, request, ask, Patience, mayRepeat: false));
+        _client.Run(() => asked = Network.CallAsync(_client, node, request, ask, CallTimeout, mayRepeat: false));
         return asked!;
     }
 
     /// <summary>Goes on until something has happened.</summary>
     public void Until(Func<bool> condition)
     {
-        if (!World.RunUntil(condition, Patience))
+        if (!World.RunUntil(condition, CallTimeout))
             throw Stuck();
     }
 

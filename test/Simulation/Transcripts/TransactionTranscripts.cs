@@ -2,7 +2,7 @@ using System.Text;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Transactions;
+using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Transcripts;
 
@@ -28,8 +28,8 @@ internal static class TransactionTranscripts
         _ = WriteBoth(scene);
         scene.Until(() => anchor.AppliedLsn > before);
         scene.Transcript.Note("node3 is killed");
-        scene.Cluster.Node("node3").Crash(disk => disk.AfterProcessKill());
-        var range = scene.Cluster.Ranges[1];
+        scene.Cluster.MachineOf("node3").Kill();
+        var range = scene.Cluster.Data.Ranges[1];
         var read = new RangeRead(Encoding.UTF8.GetBytes("lemons"), Timestamp.Zero, range.Descriptor.Generation);
         scene.Until(scene.Ask("node2", read, () => range.Director.Serving!.ReadAsync(read)));
         scene.Wait(TimeSpan.FromSeconds(7));
@@ -39,8 +39,8 @@ internal static class TransactionTranscripts
     private static RangeScene TwoRanges()
     {
         var scene = new RangeScene(nodes: 3, ranges: 2);
-        scene.Lead("node1", scene.Cluster.Ranges[0]);
-        scene.Lead("node2", scene.Cluster.Ranges[1]);
+        scene.Lead("node1", scene.Cluster.Data.Ranges[0]);
+        scene.Lead("node2", scene.Cluster.Data.Ranges[1]);
         scene.Wait(TimeSpan.FromMilliseconds(300));
         scene.Transcript.Begin();
         return scene;
@@ -49,8 +49,10 @@ internal static class TransactionTranscripts
     private static Task<TransactResult?> WriteBoth(RangeScene scene)
     {
         var request = new TransactRequest { Writes = [Put("kiwis", "3"), Put("lemons", "5")] };
-        return scene.Ask("node3", request, async () =>
-            await scene.Cluster.Node("node3").Transactions!.TransactAsync(request, TimeSpan.FromSeconds(2))
+        return scene.Ask("node3", request, () =>
+            scene
+                .Cluster["node3"]
+                .Requests.OneRequest.RunAsync(request, TimeSpan.FromSeconds(2), CancellationToken.None)
         );
     }
 

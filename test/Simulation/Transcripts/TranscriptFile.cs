@@ -1,3 +1,6 @@
+using GrainDb.Engine.Hosting;
+using GrainDb.Simulation.Cluster;
+
 namespace GrainDb.Simulation.Transcripts;
 
 /// <summary>A transcript that is checked in.</summary>
@@ -98,7 +101,7 @@ internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Scen
 
     /// <summary>Lets it happen.</summary>
     /// <returns>The text of the file.</returns>
-    public string Run() => $"{string.Concat(Head.Split('\n').Select(line => $"# {line}\n"))}\n{Scenario().Transcript}";
+    public string Run() => $"{string.Concat(Head.Split('\n').Select(line => $"# {line}\n"))}\n{Scenario().End()}";
 
     /// <summary>Writes all files.</summary>
     public static void WriteAll(string folder)

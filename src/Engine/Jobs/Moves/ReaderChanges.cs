@@ -3,6 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
@@ -21,7 +22,7 @@ internal sealed class ReaderChanges(
     NewReplicas replicas,
     CopyRoom room,
     ILogger<ReaderChanges> logger
-) : ILeaderJob, IDisposable
+) : ILeaderJob
 {
     /// <summary>With an older view the catalog is probably out of reach, and no row could be written.</summary>
     private static readonly TimeSpan MaxViewAge = TimeSpan.FromSeconds(3);
@@ -30,7 +31,7 @@ internal sealed class ReaderChanges(
     /// Changes that wait for their write. The catalog takes one write at a time, so all that wait go together.
     /// </summary>
     private readonly ConcurrentDictionary<RangeId, Change> _waiting = new();
-    private readonly SemaphoreSlim _writing = new(1, 1);
+    private readonly Turns _writing = new();
 
     private sealed record Change(RangeLeader Leader, ReplicaDescriptor[] Created);
 
@@ -51,8 +52,6 @@ internal sealed class ReaderChanges(
                 why => ReaderChangesLog.NotChanged(logger, leader.Range, why)
             )
             : null;
-
-    public void Dispose() => _writing.Dispose();
 
     /// <returns>Null if nothing should change now. A change of the voters and a split go first.</returns>
     private ReaderStep? Plan(CatalogSnapshot snapshot, RangeLeader leader)
@@ -85,15 +84,8 @@ internal sealed class ReaderChanges(
             return;
         var created = await Task.WhenAll(step.Add.Select(name => TryCreateAsync(leader, snapshot, name)));
         _waiting[leader.Range] = new Change(leader, [.. created.OfType<ReplicaDescriptor>()]);
-        await _writing.WaitAsync(stopping);
-        try
-        {
+        using (await _writing.EnterAsync())
             await RecordAsync(stopping);
-        }
-        finally
-        {
-            _writing.Release();
-        }
     }
 
     /// <summary>A node that fails must not keep the other regions from getting their readers.</summary>

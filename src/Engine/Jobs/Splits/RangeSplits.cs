@@ -49,7 +49,7 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.Unavailable, $"range {leader.Range} is being split");
         try
         {
-            key ??= await nodes.RunAsync(leader.FindMiddle)
+            key ??= await nodes.Scheduler.RunAsync(leader.FindMiddle)
                 ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
             while (true)
             {
@@ -212,7 +212,7 @@ internal sealed class RangeSplits(
         var voters = new RangeConfiguration(split.New.Replicas, []);
 
         // Even an empty part needs files.
-        var bytes = await nodes.RunAsync(() => leader.Replica.MeasureCopy(split.New.Start, end: null));
+        var bytes = await nodes.Scheduler.RunAsync(() => leader.Replica.MeasureCopy(split.New.Start, end: null));
         var request = new RoomRequest(split.New.Id, Math.Max(1, bytes), Waiting: split.Range);
         foreach (var replica in split.New.Replicas)
         {

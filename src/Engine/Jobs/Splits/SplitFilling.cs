@@ -67,7 +67,7 @@ internal sealed class SplitFilling(
             {
                 try
                 {
-                    if (await nodes.RunAsync(() => old.TryFinish(split)))
+                    if (await nodes.Scheduler.RunAsync(() => old.TryFinish(split)))
                         continue;
                 }
                 catch (Exception exception)
@@ -100,7 +100,7 @@ internal sealed class SplitFilling(
         if (replica is not { IsUnfilled: true })
             return replica is not null || isLost;
         var started = time.GetTimestamp();
-        if (!await nodes.RunAsync(() => replica.TryFill(old, split, stopping)))
+        if (!await nodes.Scheduler.RunAsync(() => replica.TryFill(old, split, stopping)))
             return false;
         store.ReleaseRoom(right);
         SplitFillingLog.Filled(

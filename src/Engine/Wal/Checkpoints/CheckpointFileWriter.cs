@@ -23,7 +23,9 @@ internal sealed class CheckpointFileWriter : IDisposable
     private readonly CheckpointHeader _header;
     private readonly int _syncStepBytes;
     private readonly IWalFile _file;
-    private readonly byte[] _buffer = new byte[BufferBytes];
+
+    /// <summary>It grows, because most checkpoints of many small ranges need little of it.</summary>
+    private byte[] _buffer = [];
     private int _buffered;
     private long _position;
     private long _syncedPosition;
@@ -92,6 +94,8 @@ internal sealed class CheckpointFileWriter : IDisposable
         while (!bytes.IsEmpty)
         {
             var count = Math.Min(bytes.Length, BufferBytes - _buffered);
+            if (_buffered + count > _buffer.Length)
+                Array.Resize(ref _buffer, Math.Min(2 * (_buffered + count), BufferBytes));
             bytes[..count].CopyTo(_buffer.AsSpan(_buffered));
             _buffered += count;
             bytes = bytes[count..];

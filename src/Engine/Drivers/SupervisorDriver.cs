@@ -1,0 +1,26 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Loops;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Drivers;
+
+/// <summary>Ticks the <see cref="Supervision"/> while the node runs.</summary>
+internal sealed class SupervisorDriver(
+    Supervision supervision,
+    ControlOptions options,
+    TimeProvider time,
+    ILogger<Supervision> logger
+) : BackgroundLoop(time, logger)
+{
+    protected override TimeSpan Period => options.TickInterval;
+
+    protected override Task RoundAsync(CancellationToken stopping)
+    {
+        supervision.Tick(ReportFailure, stopping);
+        return Task.CompletedTask;
+    }
+
+    protected override void LogFailure(Exception exception) => ReplicaHostLog.RoundFailed(Logger, exception);
+}

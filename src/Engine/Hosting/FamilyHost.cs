@@ -1,0 +1,230 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Hosting;
+
+/// <summary>
+/// This node's replicas of one family. Each one's <see cref="ReplicaLife"/> decides what is done with it; here that is
+/// done, one step after the other. What differs between the families is left to the derived class.
+/// </summary>
+internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler scheduler, TimeProvider time) : IFamilyHost
+    where TSlot : FamilySlot
+{
+    private readonly ConcurrentDictionary<RangeId, TSlot> _slots = new();
+    private volatile bool _isStopping;
+
+    protected ReplicaOpener Opener => opener;
+
+    protected NodeStorage Storage => opener.Storage;
+
+    protected IScheduler Scheduler => scheduler;
+
+    protected TimeProvider Time => time;
+
+    /// <summary>
+    /// When the data directory became this process's own: from then on nobody else grants anything on its replicas.
+    /// </summary>
+    protected long Started { get; private set; } = time.GetTimestamp();
+
+    /// <summary>Replicas in memory.</summary>
+    public IEnumerable<TSlot> Open => Slots.Where(slot => slot.Logged is not null);
+
+    /// <summary>Replicas that somebody has needed.</summary>
+    protected IEnumerable<TSlot> Slots => _slots.Select(slot => slot.Value);
+
+    /// <summary>Call it when the data directory is open, before the first call of another node.</summary>
+    public void Start() => Started = time.GetTimestamp();
+
+    /// <summary>Call it after the last call, and before the data directory is closed.</summary>
+    public Task StopAsync(CancellationToken cancellationToken)
+    {
+        _isStopping = true;
+        Storage.EndAdmission();
+        return Task.WhenAll(_slots.Keys.Select(range => UnloadAsync(range, cancellationToken)).ToList());
+    }
+
+    public async Task UnloadAsync(RangeId range, CancellationToken cancellationToken)
+    {
+        var slot = SlotOf(range);
+        using var turn = await InterruptAsync(slot);
+        await CloseAsync(slot, checkpoint: true, cancellationToken);
+    }
+
+    public async Task RetireAsync(RangeId range)
+    {
+        var slot = SlotOf(range);
+        slot.Life.Retire();
+        Abort(slot);
+        using var turn = await slot.Turn.EnterAsync();
+        await EndServiceAsync(slot);
+    }
+
+    public async Task<Failure?> RemoveReplicaAsync(RangeId range, Guid replica, Epoch epoch)
+    {
+        // Asked now, so that an earlier leader disturbs nothing, and again when the replica is closed: until then it
+        // may promise.
+        if (
+            Storage.FindReplica(range)?.Id == replica
+            && await scheduler.RunAsync(() => CheckRemoval(range, replica, epoch)) is { } refused
+        )
+            return refused;
+        if (Storage.FindReplica(range)?.Id != replica && !Storage.RetireReplica(range, replica))
+            return null;
+        Failure? kept = null;
+        await RemoveAsync(range, () =>
+        {
+            if ((kept = CheckRemoval(range, replica, epoch)) is not null || !Storage.RetireReplica(range, replica))
+                return false;
+            Storage.DeleteReplica(range, replica);
+            return true;
+        });
+        return kept;
+    }
+
+    /// <summary>Removes a replica of an eventual partition, but keeps its files.</summary>
+    public Task SetAsideAsync(RangeId range, Guid replica) =>
+        RemoveAsync(range, () => Storage.TrySetAside(range, replica));
+
+    public Task ForgetRangeAsync(RangeId range)
+    {
+        SlotOf(range).Life.Retire();
+        return RemoveAsync(range, () =>
+        {
+            Storage.ForgetRange(range);
+            return true;
+        });
+    }
+
+    public virtual ReplicaReport Report(RangeId range, Guid replica)
+    {
+        var idle = new ReplicaReport
+        {
+            Range = range,
+            Replica = replica,
+            State = ReplicaState.Idle,
+        };
+        return FindSlot(range) is not { } slot ? idle
+            : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
+            : slot.Report(idle, isDiskFull: Storage.Room.FullReason is not null);
+    }
+
+    /// <summary>The slot where somebody has needed the replica; null where nobody has.</summary>
+    public TSlot? FindSlot(RangeId range) => _slots.GetValueOrDefault(range);
+
+    protected TSlot SlotOf(RangeId range) => _slots.GetOrAdd(range, NewSlot);
+
+    protected abstract TSlot NewSlot(RangeId range);
+
+    /// <summary>Opens the replica's files and puts it into its slot. Blocks.</summary>
+    protected abstract void OpenFiles(TSlot slot);
+
+    /// <summary>Ends what the replica may not do any more when its range is being deleted. In its turn.</summary>
+    protected abstract Task EndServiceAsync(TSlot slot);
+
+    /// <summary>Ends an attempt to lead, which might keep the turn for long.</summary>
+    protected virtual void Abort(TSlot slot) { }
+
+    /// <summary>In the turn.</summary>
+    protected virtual Task EndLeadershipAsync(TSlot slot) => Task.CompletedTask;
+
+    protected abstract void TellCheckpointFailed(RangeId range, string reason);
+
+    /// <summary>Makes the replica usable, where that can be done now. In its turn.</summary>
+    protected async Task UseAsync(TSlot slot, bool byLeader)
+    {
+        if (slot.Logged is { IsOutOfMemory: true })
+            slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
+        if (!await Storage.Admission || _isStopping || !slot.Life.ShouldOpen())
+            return;
+        await CloseAsync(slot, checkpoint: false, CancellationToken.None);
+        slot.Checkpoints = new CheckpointTurn((pace, token) => WriteCheckpoint(slot, pace, token), scheduler, time);
+        await scheduler.RunAsync(() =>
+            slot.Life.Open(byLeader, () => OpenIfDescriptorsAreFree(slot), () => opener.TryDiscardDamaged(slot.Range))
+        );
+    }
+
+    /// <summary>In the turn.</summary>
+    protected async Task CloseAsync(TSlot slot, bool checkpoint, CancellationToken cancellationToken)
+    {
+        await EndLeadershipAsync(slot);
+        if (slot.Logged is not { } replica)
+            return;
+        await slot.Checkpoints!.CloseAsync();
+        if (replica.BrokenReason is { } reason)
+            slot.Break(replica, reason); // a log that failed is not forgotten with its memory
+        else if (checkpoint && (replica.HasChanges || replica.ShouldCheckpoint()))
+            await scheduler.RunAsync(() => WriteCheckpoint(slot, pace: null, cancellationToken));
+        await slot.CloseAsync(scheduler);
+        slot.Life.Closed();
+    }
+
+    /// <summary>An open replica keeps a descriptor, and the last ones are for those that are open.</summary>
+    private void OpenIfDescriptorsAreFree(TSlot slot)
+    {
+        if (slot.Range != RangeId.Meta)
+            Descriptors.RequireFree(Storage.DirectoryOf(slot.Range));
+        OpenFiles(slot);
+    }
+
+    private Failure? CheckRemoval(RangeId range, Guid replica, Epoch epoch) =>
+        opener.FindPromisedEpoch(range) > epoch
+            ? Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"replica {replica} of range {range} has promised an epoch above {epoch.Value}: another leader decides"
+            )
+            : null;
+
+    /// <summary>
+    /// Closes the replica and deletes it, where <paramref name="tryDelete"/> does. Otherwise it is opened again when
+    /// somebody needs it.
+    /// </summary>
+    private async Task RemoveAsync(RangeId range, Func<bool> tryDelete)
+    {
+        var slot = SlotOf(range);
+        using var turn = await InterruptAsync(slot);
+        await CloseAsync(slot, checkpoint: false, CancellationToken.None);
+        if (!tryDelete())
+            return;
+        slot.Life.Removed();
+        _slots.TryRemove(KeyValuePair.Create(range, slot));
+    }
+
+    /// <summary>Takes the turn, and ends what might keep it for long.</summary>
+    private async Task<IDisposable> InterruptAsync(TSlot slot)
+    {
+        slot.Checkpoints?.End();
+        Abort(slot);
+        return await slot.Turn.EnterAsync();
+    }
+
+    private Lsn? WriteCheckpoint(TSlot slot, CheckpointPace? pace, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return slot.Logged?.Checkpoint(pace, cancellationToken);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return null; // the log has everything
+        }
+        catch (Exception exception)
+            when (exception is IOException or WalBrokenException or ObjectDisposedException
+                || OutOfMemory.IsCause(exception)
+            )
+        {
+            // A full disk is told once for the node.
+            if (exception is not DiskFullException || Storage.Room.FullReason is null)
+                TellCheckpointFailed(slot.Range, exception.Message);
+            return null;
+        }
+    }
+}

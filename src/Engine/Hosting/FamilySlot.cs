@@ -1,0 +1,58 @@
+using GrainDb.Engine;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Hosting;
+
+/// <summary>
+/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in
+/// its <see cref="Turn"/>.
+/// </summary>
+internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
+{
+    public RangeId Range => range;
+
+    public ReplicaLife Life => life;
+
+    /// <summary>One step at a time.</summary>
+    public Turns Turn { get; } = new();
+
+    /// <summary>Of the replica that was last in memory; another one with every opening.</summary>
+    public volatile CheckpointTurn? Checkpoints;
+
+    /// <summary>The replica while it is in memory.</summary>
+    public abstract ILoggedReplica? Logged { get; }
+
+    /// <summary>How long nobody has needed the replica.</summary>
+    public abstract TimeSpan IdleFor { get; }
+
+    /// <summary>Why the replica is broken; null when it is not.</summary>
+    public Failure? Broken =>
+        life.BrokenReason is not { } reason ? null
+        : reason == OutOfMemory.Reason ? OutOfMemory.Refusal(range, node)
+        : life.HasDiskFailed
+            ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} opens range {range} again: {reason}")
+        : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");
+
+    /// <summary>Tells the life that the replica in memory has failed. May be called outside the turn.</summary>
+    public void Break(ILoggedReplica replica, string reason, bool mayReopen = true)
+    {
+        if (replica.IsOutOfMemory)
+            life.RanOutOfMemory();
+        else if (replica.HasDiskFailed && mayReopen)
+            life.DiskFailed(reason);
+        else
+            life.Break(reason, mayReopen);
+    }
+
+    /// <summary>Completes what is reported of an idle replica, where this one is in memory.</summary>
+    /// <param name="idle">The report of an idle one.</param>
+    /// <param name="isDiskFull">Now. A log keeps what its last write met until the next one.</param>
+    public abstract ReplicaReport Report(ReplicaReport idle, bool isDiskFull);
+
+    /// <summary>Takes the replica out of memory and closes its files.</summary>
+    public abstract Task CloseAsync(IScheduler scheduler);
+}

@@ -1,0 +1,55 @@
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Hosting;
+
+/// <summary>All replicas of this node. The one place that picks a host by the family of the replica.</summary>
+internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, EventualHost eventual, IScheduler scheduler)
+{
+    private readonly Lock _gate = new();
+    private Task<ReplicaSize[]>? _measuring;
+
+    /// <summary>Replicas in memory.</summary>
+    public IEnumerable<FamilySlot> Open => voting.Open.Concat<FamilySlot>(eventual.Open);
+
+    /// <summary>The host of this node's replica of a range.</summary>
+    public IFamilyHost HostOf(RangeId range) => HostOf(storage.FindReplica(range));
+
+    /// <summary>What the node has, without loading anything.</summary>
+    public NodeReport Report() =>
+        new(
+            storage.Identity.Incarnation.ToString(),
+            [
+                .. storage.Replicas.Select(replica =>
+                    HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id)
+                ),
+            ]
+        );
+
+    /// <summary>
+    /// The sizes of the replicas, without loading any. Callers share a look at the files that is under way, so a slow
+    /// disk holds one thread.
+    /// </summary>
+    public Task<ReplicaSize[]> MeasureAsync()
+    {
+        lock (_gate)
+            return _measuring is { IsCompleted: false } ? _measuring : _measuring = scheduler.RunAsync(Measure);
+    }
+
+    private ReplicaSize[] Measure()
+    {
+        var open = Open.ToLookup(slot => slot.Range.Value, slot => slot.Logged);
+        return
+        [
+            .. storage.Replicas.Select(replica =>
+                open[replica.Key].FirstOrDefault()?.Size is var (keys, bytes)
+                    ? new ReplicaSize(replica.Value.Id, keys, bytes)
+                    : new ReplicaSize(replica.Value.Id, Keys: null, storage.EstimateBytes(new RangeId(replica.Key)))
+            ),
+        ];
+    }
+
+    private IFamilyHost HostOf(ReplicaManifest.Entry? replica) => replica is { IsEventual: true } ? eventual : voting;
+}

@@ -1,0 +1,132 @@
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Hosting;
+
+/// <summary>The place of a voting replica, and of the leader on it.</summary>
+internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) : FamilySlot(range, node, life)
+{
+    private volatile Unfinished? _unfinished;
+
+    /// <summary>In memory; null when it is not.</summary>
+    public volatile ReplicaAcceptor? Acceptor;
+
+    /// <summary>Campaigns or leads now; null when nobody does.</summary>
+    public volatile RangeLeader? Leader;
+
+    /// <summary>What the replica granted since the process began; outlives its closing. In the turn.</summary>
+    public (Guid Replica, LeaseMemory Memory)? Leases;
+
+    /// <summary>
+    /// Until when the replica takes nothing from a leader, as a timestamp of the time provider; zero if it does.
+    /// Interlocked.
+    /// </summary>
+    public long FrozenUntil;
+
+    /// <summary>
+    /// When an attempt to lead began that must open or load the replica first, as a timestamp of the time provider;
+    /// zero if none runs. Interlocked.
+    /// </summary>
+    public long ColdStartSince;
+
+    public RangeReplica? Replica => Acceptor?.Replica;
+
+    public override ILoggedReplica? Logged => Replica;
+
+    /// <summary>
+    /// The voters that lacked records when the last leader of the range ended, if that was on this node. Replicas that
+    /// are out of memory tell no position, so nobody else knows. Null for none.
+    /// </summary>
+    public ReplicaDescriptor[]? LeftBehind =>
+        _unfinished is { } unfinished && !(Acceptor?.LastEpoch > unfinished.Epoch) ? unfinished.Voters : null;
+
+    /// <summary>
+    /// A leader is idle when nobody asks it anything and it fills no replica; a follower when its leader has stopped
+    /// and falls silent.
+    /// </summary>
+    public override TimeSpan IdleFor =>
+        Leader is { } leader ? (leader.IsFillingPeer ? TimeSpan.Zero : leader.IdleFor)
+        : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
+        : TimeSpan.Zero;
+
+    /// <summary>Notes whom a leader that ends leaves behind. In the turn.</summary>
+    public void NoteEnd(RangeLeader leader)
+    {
+        if (leader.Epoch == Epoch.Zero)
+            return;
+        ReplicaDescriptor[] lacking =
+        [
+            .. leader
+                .Followers.Where(follower =>
+                    follower.Progress is FollowerProgress.CatchingUp or FollowerProgress.Behind
+                )
+                .Select(follower => follower.Replica)
+                .Intersect(leader.Configuration.Members),
+        ];
+        _unfinished = lacking is [] ? null : new Unfinished(leader.Epoch, lacking);
+    }
+
+    public override ReplicaReport Report(ReplicaReport idle, bool isDiskFull)
+    {
+        if (LeftBehind is { } behind)
+            idle = idle with { FollowersBehind = Array.ConvertAll(behind, voter => voter.Id) };
+        if (Acceptor is not { } acceptor)
+            return idle;
+        var replica = acceptor.Replica;
+        var figures = replica.GetFigures();
+        var leader = Leader is { IsStopped: false } serving ? serving : null;
+        var isPaused = leader is null && acceptor.IsPaused;
+        var heat = leader?.Heat;
+        var epoch = leader?.Epoch;
+        var followers =
+            epoch > Epoch.Zero ? leader!.Followers.ToLookup(each => each.Progress, each => each.Replica.Id) : null;
+        return idle with
+        {
+            State = figures.Status switch
+            {
+                WalStatus.Broken => ReplicaState.Broken,
+                WalStatus.DiskFull when isDiskFull => ReplicaState.ReadOnly,
+                _ when acceptor.IsRecovering => ReplicaState.Recovering,
+                _ when isPaused => ReplicaState.ReadOnly,
+                _ => ReplicaState.Member,
+            },
+            Role = leader is null ? ReplicaRole.Follower : ReplicaRole.Leader,
+            Epoch = epoch ?? replica.Promise.PromisedEpoch,
+            Lsn = figures.LastLsn,
+            Detail = (figures.Status == WalStatus.DiskFull && !isDiskFull ? null : figures.StatusDetail)
+                ?? (replica.HasDamagedRun ? LayerStack.DamagedDetail : null)
+                ?? (isPaused ? "its node has no memory to apply records" : null),
+            Keys = figures.Keys,
+            Bytes = figures.PayloadBytes + figures.Idempotency.Bytes,
+            Rate = leader?.RequestsPerSecond ?? 0,
+            GcThreshold = figures.GcThreshold,
+            Applied = replica.AppliedLsn,
+            Snapshot = acceptor.Applier.NewestSnapshot,
+            HotKey = heat is null ? null : leader!.ToUserKey(heat.Hottest).ToArray(),
+            HotKeyShare = heat?.Share ?? 0,
+            Undecided = leader?.FindUndecided(),
+            Configuration = acceptor.Configuration,
+            CurrentFollowers = followers?[FollowerProgress.Current].ToArray(),
+            FollowersBehind = followers?[FollowerProgress.Behind].ToArray() ?? idle.FollowersBehind,
+        };
+    }
+
+    public override Task CloseAsync(IScheduler scheduler)
+    {
+        var acceptor = Acceptor!;
+        if (LeftBehind is null)
+            _unfinished = null; // only the open log tells that a later leader has taken over
+        Acceptor = null;
+        return scheduler.RunAsync(acceptor.Dispose);
+    }
+
+    private sealed record Unfinished(Epoch Epoch, ReplicaDescriptor[] Voters);
+}

@@ -1,0 +1,83 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Maintenance;
+
+/// <summary>
+/// Wakes strong ranges that have left memory before their garbage could go (<see cref="CollectionWakes"/>). Only the
+/// loop of <see cref="RangeMaintenance"/> uses it.
+/// </summary>
+internal sealed class IdleGarbage(
+    INodeSettings node,
+    ReplicaHost host,
+    NodeStorage storage,
+    MemoryGuard memory,
+    HybridLogicalClock clock,
+    CatalogCache meta,
+    GarbageCollection garbage,
+    IStorageSettings options,
+    Elections elections,
+    TimeProvider time
+)
+{
+    private readonly CollectionWakes _wakes = new(time);
+
+    /// <summary>Call it before a replica of any family is unloaded.</summary>
+    public void NoteUnloading(RangeId range)
+    {
+        if (host.FindSlot(range)?.Replica is not { IsLoaded: true } replica)
+            return;
+        var reached = replica.GetFigures().GcThreshold;
+        var erasing = Erasure.NextAfter(reached.IsZero ? clock.Now() : reached);
+        _wakes.Note(range, replica.FindShrinkingThreshold() is { } much && much < erasing ? much : erasing);
+    }
+
+    /// <summary>Whether a range should stay in memory, because it would forget that it is erasing.</summary>
+    public bool HasGarbageToErase(RangeId range) => host.FindSlot(range)?.Replica is { HasGarbageToErase: true };
+
+    /// <summary>Whether a leader should collect now. It may leave memory before its usual interval is over.</summary>
+    public bool IsDue(RangeLeader leader) =>
+        time.GetElapsedTime(leader.Retention.LastCollected) >= options.ShortestCollectionInterval && IsRipe(leader);
+
+    /// <summary>
+    /// Whether a range should stay in memory although that is short. A new leader collects nothing for a minute, so a
+    /// range that fills its node would leave each time before it has shrunk.
+    /// </summary>
+    public bool WaitsToCollect(RangeId range) =>
+        host.FindSlot(range)?.Leader is { IsStopped: false } leader && IsRipe(leader);
+
+    /// <summary>Wakes at most one range, and none while it could push others out of memory.</summary>
+    public void WakeOne()
+    {
+        if (meta.Current is not { } snapshot || !HasRoom())
+            return;
+        _wakes.IsDiskFull = storage.Room.FullReason is not null;
+        var unloaded = snapshot
+            .Ranges.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true })
+            .Where(range => range.On(node.Name) is not null && host.FindOpen(range.Id) is null)
+            .Select(range => (range.Id, garbage.AllowedIn(range)));
+        if (_wakes.TakeDue(unloaded, range => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes) is not { } due)
+            return;
+        _wakes.Forget(range => snapshot.FindRange(range) is null);
+        elections.Demand(due, ElectionReason.Collection);
+    }
+
+    private bool IsRipe(RangeLeader leader) =>
+        _wakes.IsRipe(leader.Range, leader.Replica.GetFigures().GcThreshold, garbage.AllowedIn(leader.Descriptor));
+
+    /// <summary>
+    /// A node that flushes stays above half of its budget. On a full disk it cannot, and needs the space.
+    /// </summary>
+    private bool HasRoom() =>
+        memory.UsedBytes < memory.BudgetBytes / 2
+        || (memory.IsFlushHelping && memory.Level < MemoryLevel.Full)
+        || storage.Room.FullReason is not null;
+}

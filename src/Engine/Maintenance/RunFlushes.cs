@@ -1,0 +1,84 @@
+using System.Diagnostics.Metrics;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Maintenance;
+
+/// <summary>
+/// Lends <see cref="RunStorage.Relieve"/> a thread as soon as memory is tight, and reports the figures of runs.
+/// </summary>
+internal sealed class RunFlushes(
+    INodeSettings node,
+    MemoryGuard memory,
+    RunStorage runs,
+    IScheduler scheduler,
+    TimeProvider time,
+    ILogger<RunFlushes> logger
+) : BackgroundLoop(time, logger)
+{
+    private volatile TaskCompletionSource _rose = new();
+
+    protected override TimeSpan Period => Continuous;
+
+    private TimeSpan Round => TimeSpan.FromMilliseconds(runs.Use == RunUse.Always ? 50 : 1000);
+
+    protected override async Task RoundAsync(CancellationToken stopping)
+    {
+        _rose = new();
+        memory.LevelRose ??= () => _rose.TrySetResult();
+        if (memory.Level == MemoryLevel.Ample)
+            runs.Relieve();
+        else
+            await scheduler.RunLongAsync(runs.Relieve).WaitAsync(stopping);
+        await Task.WhenAny(_rose.Task, Task.Delay(Round, Time, stopping));
+        await Task.Yield(); // whoever raised the level must not do the flush
+    }
+
+    protected override Meter CreateMeter()
+    {
+        var meter = ProcessMeter.OfNode(node.Name);
+        meter.CreateObservableGauge("graindb.cache.used", () => runs.Cache.Bytes, "By", "Memory of the block cache.");
+        meter.CreateObservableCounter(
+            "graindb.cache.hits",
+            () => runs.Cache.Hits,
+            "{block}",
+            "Blocks of versions that requests found in the cache."
+        );
+        meter.CreateObservableCounter(
+            "graindb.cache.misses",
+            () => runs.Cache.Misses,
+            "{block}",
+            "Blocks that requests read from runs."
+        );
+        meter.CreateObservableGauge(
+            "graindb.runs.stored",
+            () => runs.StoredBytes,
+            "By",
+            "The runs of the replicas that are open."
+        );
+        meter.CreateObservableCounter(
+            "graindb.runs.written",
+            () => runs.WrittenBytes,
+            "By",
+            "Written to runs by flushes, merges, splits and snapshots."
+        );
+        meter.CreateObservableGauge(
+            "graindb.runs.waiting_merges",
+            runs.CountWaitingMerges,
+            "{replica}",
+            "Replicas whose merge is due and has not begun."
+        );
+        meter.CreateObservableGauge(
+            "graindb.runs.damaged",
+            () => runs.DamagedReplicas,
+            "{replica}",
+            "Open replicas with a damaged run."
+        );
+        return meter;
+    }
+}

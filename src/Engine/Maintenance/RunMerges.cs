@@ -1,0 +1,40 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Maintenance;
+
+/// <summary>Lends the merges of <see cref="RunStorage"/> a thread, and holds it to the rate of checkpoints.</summary>
+internal sealed class RunMerges(
+    RunStorage runs,
+    NodeReplicas replicas,
+    CatalogCache meta,
+    IStorageSettings options,
+    IScheduler scheduler,
+    TimeProvider time,
+    ILogger<RunMerges> logger
+) : BackgroundLoop(time, logger)
+{
+    private CheckpointRate Rate => field ??= CheckpointRate.Of(replicas, options, Time);
+
+    protected override TimeSpan Period => options.MaintenanceInterval;
+
+    protected override Task RoundAsync(CancellationToken stopping)
+    {
+        runs.MayAmendCheckpoints = meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false;
+        return runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
+            ? scheduler.RunLongAsync(() => Merge(stopping))
+            : Task.CompletedTask;
+    }
+
+    private void Merge(CancellationToken stopping)
+    {
+        while (runs.Merge(() => new(() => Rate.BytesPerSecond, stopping.WaitHandle.WaitOne, Time), stopping))
+            stopping.ThrowIfCancellationRequested();
+    }
+}

@@ -1,0 +1,56 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>In which regions transactions and their ranges are, and whether this node reaches them.</summary>
+internal sealed class TransactionRegions(INodes nodes, ICatalog meta)
+{
+    /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
+    public string? UnreachableRegionOf(RangeId range) =>
+        nodes.Health.IsAnyCutOff && meta.Current?.FindSuccessor(range) is { } found
+            ? nodes.Health.FindCutOff(found.Replicas)
+            : null;
+
+    /// <summary>Whether a transaction began in this node's membership.</summary>
+    public bool IsCoordinatorInRegion(TransactionId id) => !nodes.HasLinkedRegions || OriginOf(id) == nodes.Region;
+
+    /// <inheritdoc cref="CoordinatorContext.WithOrigin"/>
+    public TransactionId WithOrigin(TransactionId id) =>
+        TransactionOrigin.With(id, nodes.HasLinkedRegions ? OwnPlace() : null);
+
+    /// <summary>
+    /// The keys of all other ranges stay locked while they cannot reach the anchor. So the best anchor survives the
+    /// loss of a region. The next best is in this region: its keys are never locked, and the coordinator learns the
+    /// outcome in a cut.
+    /// </summary>
+    public int AnchorRank(RangeId range) =>
+        meta.Current is { Regions.Count: > 1 } snapshot
+        && snapshot.FindRange(range) is { } found
+        && snapshot.RuleOf(found) is { } rule
+            ? (rule.Survive == Survival.Region ? 2 : 0) + (rule.Home == nodes.Region ? 1 : 0)
+            : 0;
+
+    /// <summary>
+    /// An id without a region was drawn before there were links, so in the first region. Null for a region that this
+    /// node does not know.
+    /// </summary>
+    public string? OriginOf(TransactionId id) =>
+        meta.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
+
+    private byte? OwnPlace()
+    {
+        var regions = meta.Current?.Regions ?? [];
+        for (var place = 0; place < regions.Count && place <= byte.MaxValue; place++)
+        {
+            if (regions[place] == nodes.Region)
+                return (byte)place;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,27 @@
+using GrainDb.Engine.State;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>The settings of a node that the engine reads. <c>NodeOptions</c> describes them.</summary>
+internal interface INodeSettings
+{
+    string Name { get; }
+
+    string Region { get; }
+
+    bool IsWitness { get; }
+
+    double Weight { get; }
+
+    string DataDirectory { get; }
+
+    IReadOnlyList<string> BootstrapNodes { get; }
+
+    string? HttpEndpoint { get; }
+
+    IdempotencyBounds Idempotency { get; }
+
+    TimeSpan BalanceAfter { get; }
+
+    int MaxValueBytes { get; }
+}

@@ -1,0 +1,30 @@
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Transactions;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>Sizes and pauses that no setting changes. The simulator shrinks them, so that a short run reaches them.</summary>
+internal sealed record NodeBounds
+{
+    public static readonly NodeBounds Default = new();
+
+    public RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
+
+    public RunSizes RunSizes { get; init; } = RunSizes.Default;
+
+    /// <summary>The usual size of the blocks of checkpoints and snapshots.</summary>
+    public int CheckpointBlockBytes { get; init; } = RangeReplicaOptions.DefaultCheckpointBlockBytes;
+
+    /// <summary>Decisions that the node may have to send at a time.</summary>
+    public int MaxResolutions { get; init; } = ResolutionQueue.DefaultMaxWaiting;
+
+    /// <inheritdoc cref="CatalogCache.MaxScannedRows"/>
+    public int MaxScannedCatalogRows { get; init; } = CatalogCache.DefaultMaxScannedRows;
+
+    public TimeSpan PauseBetweenReopenings { get; init; } = ReplicaLife.DefaultReopeningPause;
+
+    public TimeSpan PauseBetweenRebuilds { get; init; } = ReplicaLife.DefaultRebuildPause;
+}

@@ -1,0 +1,44 @@
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>Log messages of the node's storage, with event ids 1000–1099.</summary>
+internal static partial class NodeStorageLog
+{
+    [LoggerMessage(
+        1000,
+        LogLevel.Information,
+        "data directory {Directory} of node {Node}, incarnation {Incarnation}, {Replicas} replicas"
+    )]
+    public static partial void Opened(ILogger logger, string directory, string node, Guid incarnation, int replicas);
+
+    [LoggerMessage(
+        1002,
+        LogLevel.Warning,
+        "range {Range}: removed {Bytes} bytes of an unfinished batch from the end of the log"
+    )]
+    public static partial void TornTail(ILogger logger, RangeId range, long bytes);
+
+    [LoggerMessage(1004, LogLevel.Information, "removed the replica of range {Range}")]
+    public static partial void Removed(ILogger logger, RangeId range);
+
+    [LoggerMessage(
+        1005,
+        LogLevel.Warning,
+        "range {Range}: put the damaged log aside; the other replicas will restore it"
+    )]
+    public static partial void Rebuilding(ILogger logger, RangeId range);
+
+    [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the catalog; trying again later")]
+    public static partial void MetaRangeNotSaved(ILogger logger, Exception exception);
+
+    [LoggerMessage(1150, LogLevel.Error, "{Damage}; another replica repairs it if there is a sound one")]
+    public static partial void DamagedRun(ILogger logger, string damage);
+
+    [LoggerMessage(1151, LogLevel.Warning, "a flush or merge of runs failed, and is tried again: {Reason}")]
+    public static partial void RunNotWritten(ILogger logger, string reason);
+
+    [LoggerMessage(1152, LogLevel.Warning, "partition {Range}: its damaged replica is replaced, and kept as {Path}")]
+    public static partial void DamagedSetAside(ILogger logger, RangeId range, string path);
+}

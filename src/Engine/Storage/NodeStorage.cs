@@ -1,0 +1,460 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Wal;
+using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>
+/// The node's data directory with its lock, identity, manifest and replicas. It opens before the node joins the
+/// cluster, and closes after all calls have ended. If the directory cannot be used, the node does not start.
+/// </summary>
+internal sealed class NodeStorage
+{
+    private readonly Lock _manifestLock = new();
+    private readonly INodeSettings _node;
+    private readonly ILogger<NodeStorage> _logger;
+    private readonly Func<Guid> _newId;
+    private readonly string _rangesDirectory;
+    private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private DirectoryLock? _lock;
+    private NodeIdentity? _identity;
+    private ReplicaManifest? _manifest;
+    private volatile MetaPlace? _metaPlace;
+
+    public NodeStorage(
+        INodeSettings node,
+        IStorageSettings options,
+        IWalFileSystem files,
+        Func<Guid> newId,
+        ILogger<NodeStorage> logger
+    )
+    {
+        _node = node;
+        _newId = newId;
+        _logger = logger;
+        _rangesDirectory = Path.Combine(node.DataDirectory, "ranges");
+        Reserve = new DiskReserve { WriteBytes = node.MaxValueBytes };
+        Room = new DiskRoom(
+            files,
+            node.DataDirectory,
+            () => options.Wal.ReservedFreeBytes + Reserve.Bytes + Reserve.WriteBytes,
+            options.Wal.MaxSegmentBytes
+        );
+        Files = new ReservingFileSystem(files, Room);
+    }
+
+    public IWalFileSystem Files { get; }
+
+    public DiskRoom Room { get; }
+
+    public DiskReserve Reserve { get; }
+
+    public NodeIdentity Identity => _identity ?? throw new InvalidOperationException("the data directory is not open");
+
+    /// <summary>
+    /// Whether the node may open replicas and read the catalog. At the first start of this release in a directory, the
+    /// answer waits for <see cref="Admit"/>.
+    /// </summary>
+    public Task<bool> Admission { get; private set; } = Task.FromResult(true);
+
+    /// <summary>The last known location of the catalog. Durable.</summary>
+    public RangeDescriptor MetaRange => MetaPlace.MetaRange;
+
+    /// <summary>The last known location of the catalog, with its version.</summary>
+    public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(CatalogRange.Unformed(_node.BootstrapNodes), AsOf: 0);
+
+    private ReplicaManifest Manifest =>
+        _manifest ?? throw new InvalidOperationException("the data directory is not open");
+
+    /// <summary>Takes the directory for this release. Earlier ones refuse it from now on.</summary>
+    /// <exception cref="IOException">The manifest cannot be written.</exception>
+    public void Admit()
+    {
+        lock (_manifestLock)
+            Manifest.Raise();
+        _admission.TrySetResult(true);
+    }
+
+    /// <summary>Answers an <see cref="Admission"/> that is still open with no.</summary>
+    public void EndAdmission() => _admission.TrySetResult(false);
+
+    /// <summary>Permanently assigns the data directory to a database.</summary>
+    public void JoinDatabase(Guid databaseId)
+    {
+        var joined = Identity with { DatabaseId = databaseId };
+        joined.Save(Files, _node.DataDirectory);
+        _identity = joined;
+    }
+
+    /// <summary>
+    /// Stores the location of the catalog if it is newer than the known one. Versions of different databases cannot
+    /// be compared. So a node that belongs to a database ignores locations from elsewhere. If the write fails, the node
+    /// keeps the old location until it hears the new one again.
+    /// </summary>
+    /// <param name="metaRange">The catalog's descriptor.</param>
+    /// <param name="asOf">
+    /// Version of the catalog in which the descriptor was found; zero if it came from elsewhere.
+    /// </param>
+    /// <param name="database">The database of the node that sent it; null if it has none.</param>
+    public void RememberMetaRange(RangeDescriptor metaRange, Timestamp asOf, Guid? database)
+    {
+        var found = new MetaPlace(metaRange, asOf.Value);
+        lock (_manifestLock)
+        {
+            if ((Identity.DatabaseId is { } own && database != own) || !MetaRangeFile.IsNewer(found, MetaPlace))
+                return;
+            try
+            {
+                MetaRangeFile.Save(Files, _node.DataDirectory, found);
+                _metaPlace = found;
+            }
+            catch (IOException exception)
+            {
+                NodeStorageLog.MetaRangeNotSaved(_logger, exception);
+            }
+        }
+    }
+
+    /// <summary>Creates empty replicas, all or none.</summary>
+    /// <returns>Null if all exist, otherwise the reason why not.</returns>
+    public Failure? CreateReplicas(ReplicaCreation creation)
+    {
+        if (creation.Incarnation != Identity.Incarnation)
+        {
+            return Failure.NotApplied(
+                ErrorCode.Unavailable,
+                $"the data directory of node {_node.Name} was replaced: "
+                    + $"its incarnation is {Identity.Incarnation}, not {creation.Incarnation}"
+            );
+        }
+
+        lock (_manifestLock)
+        {
+            if (Manifest.Add(creation.Replicas) is { } refused)
+                return refused;
+            foreach (var directory in creation.Replicas.Select(replica => DirectoryOf(replica.Range)))
+            {
+                if (!Files.DirectoryExists(directory))
+                    Files.CreateDirectory(directory);
+            }
+
+            Files.SyncDirectory(_rangesDirectory);
+            return null;
+        }
+    }
+
+    /// <summary>Returns the manifest's entry for this node's replica of a range; null if there is none.</summary>
+    public ReplicaManifest.Entry? FindReplica(RangeId range)
+    {
+        lock (_manifestLock)
+            return Manifest.Find(range);
+    }
+
+    /// <summary>The ranges of which this node has or had a replica.</summary>
+    public IReadOnlyList<RangeId> KnownRanges()
+    {
+        lock (_manifestLock)
+            return Manifest.KnownRanges();
+    }
+
+    /// <summary>Commits this node's replica of the catalog to the replica that forms the range.</summary>
+    public MetaReplicaOffer OfferMetaReplica(Guid formingReplica)
+    {
+        lock (_manifestLock)
+        {
+            if (Identity.DatabaseId is { } database)
+                return new(null, $"node {_node.Name} belongs to database {NodeIdentity.NameOf(database)}");
+            if (Manifest.Find(RangeId.Meta) is not { IsOpened: false } entry)
+                return new(null, $"node {_node.Name} has no unused replica of the catalog");
+            if (Manifest.MetaOfferedTo is { } other && other != formingReplica)
+                return new(
+                    null,
+                    $"node {_node.Name} has already committed its replica of the catalog to {other}; "
+                        + $"it refuses {formingReplica}"
+                );
+            Manifest.OfferMeta(formingReplica);
+            return new(entry.Id, null);
+        }
+    }
+
+    /// <summary>The last step of forming the catalog. From now on this node's replica may campaign.</summary>
+    public void FormMetaRange(Guid formingReplica, RangeConfiguration initial)
+    {
+        lock (_manifestLock)
+            Manifest.SetInitial(RangeId.Meta, formingReplica, initial);
+    }
+
+    /// <summary>
+    /// Durably retires a replica id, before any of the replica's files are deleted. The id can never be created again.
+    /// </summary>
+    /// <returns>Whether the node has this replica. The caller must then delete its files.</returns>
+    public bool RetireReplica(RangeId range, Guid replica)
+    {
+        lock (_manifestLock)
+        {
+            Manifest.Retire(range, replica);
+            return Manifest.Find(range)?.Id == replica;
+        }
+    }
+
+    /// <summary>Deletes the files of a retired replica that is not in use.</summary>
+    public void DeleteReplica(RangeId range, Guid replica)
+    {
+        DeleteFiles(DirectoryOf(range));
+        lock (_manifestLock)
+            Manifest.Unlist(range, replica);
+        NodeStorageLog.Removed(_logger, range);
+    }
+
+    /// <summary>Where the files of a replica stay that was set aside. Only an operator deletes them.</summary>
+    public string AsidePathOf(RangeId range, Guid replica) => $"{DirectoryOf(range)}.aside-{replica:N}";
+
+    /// <summary>
+    /// Removes a replica that is not in use, and keeps its files. After a crash behind the rename, the replica counts
+    /// as damaged, and is set aside again without files.
+    /// </summary>
+    /// <returns>False if the node does not have this replica.</returns>
+    public bool TrySetAside(RangeId range, Guid replica)
+    {
+        if (FindReplica(range)?.Id != replica)
+            return false;
+        if (Files.DirectoryExists(DirectoryOf(range)))
+            Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
+        Files.SyncDirectory(_rangesDirectory);
+        RetireReplica(range, replica);
+        DeleteReplica(range, replica);
+        return true;
+    }
+
+    /// <summary>
+    /// Gives the runs of a replica second names, under which only an operator deletes them. That includes the sound
+    /// ones: they have the states that a damaged block may have replaced, and a small file may cover all keys.
+    /// </summary>
+    /// <returns>Their new directory.</returns>
+    public string KeepRuns(RangeId range)
+    {
+        var (directory, aside) = (DirectoryOf(range), AsidePathOf(range, _newId()));
+        Files.CreateDirectory(aside);
+        foreach (var name in Files.ListFiles(directory).Where(name => WalFileNames.TryParseRun(name, out _)))
+            Files.Link(Path.Combine(directory, name), Path.Combine(aside, name));
+        Files.SyncDirectory(aside);
+        Files.SyncDirectory(_rangesDirectory);
+        return aside;
+    }
+
+    /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>
+    public void ForgetRange(RangeId range)
+    {
+        DeleteFiles(DirectoryOf(range));
+        lock (_manifestLock)
+            Manifest.Forget(range);
+        NodeStorageLog.Removed(_logger, range);
+    }
+
+    /// <summary>The replicas in the manifest, by range id.</summary>
+    public IReadOnlyDictionary<long, ReplicaManifest.Entry> Replicas
+    {
+        get
+        {
+            lock (_manifestLock)
+                return Manifest.Replicas;
+        }
+    }
+
+    /// <summary>Locks and reads the directory, and finishes the removals that a crash has interrupted.</summary>
+    /// <exception cref="NodeStartException">The directory cannot be used.</exception>
+    public void Open()
+    {
+        if (_node.BootstrapNodes.Count is var count && (count % 2 == 0 || count > KeyspaceLimits.MaxReplicationFactor))
+            throw new NodeStartException(
+                $"node {_node.Name}: {count} bootstrap nodes: "
+                    + $"must be an odd number, at most {KeyspaceLimits.MaxReplicationFactor}"
+            );
+        try
+        {
+            _lock = DirectoryLock.Acquire(Files, _node.DataDirectory);
+            _identity = NodeIdentity.LoadOrCreate(Files, _node.DataDirectory, _node.Name, _newId);
+            _manifest = ReplicaManifest.Load(Files, _node.DataDirectory);
+            _metaPlace = MetaRangeFile.Load(Files, _node.DataDirectory);
+            if (!Files.DirectoryExists(_rangesDirectory))
+            {
+                Files.CreateDirectory(_rangesDirectory);
+                Files.SyncDirectory(_node.DataDirectory);
+            }
+
+            foreach (var (range, replica) in _manifest.PartlyRemoved)
+            {
+                DeleteFiles(DirectoryOf(range));
+                _manifest.Unlist(range, replica);
+            }
+
+            CreateMetaReplica();
+            if (!_manifest.IsRaised || _identity.DatabaseId is null)
+                Admission = _admission.Task;
+        }
+        catch (Exception exception)
+        {
+            _lock?.Dispose();
+            if (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
+                throw new NodeStartException($"node {_node.Name}: {exception.Message}");
+            throw;
+        }
+
+        NodeStorageLog.Opened(_logger, _node.DataDirectory, _node.Name, Identity.Incarnation, _manifest.Replicas.Count);
+    }
+
+    public void Close() => _lock?.Dispose();
+
+    /// <summary>Each bootstrap node creates its replica of the catalog itself; see <c>MetaFormation</c>.</summary>
+    private void CreateMetaReplica()
+    {
+        if (
+            Identity.DatabaseId is null
+            && _node.BootstrapNodes.Contains(_node.Name)
+            && !Manifest.KnownRanges().Contains(RangeId.Meta)
+        )
+            CreateReplicas(
+                new ReplicaCreation(
+                    Identity.Incarnation,
+                    [new PlannedReplica(RangeId.Meta, _newId(), RangeConfiguration.Unknown)]
+                )
+            );
+    }
+
+    /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
+    private void DeleteFiles(string directory)
+    {
+        Room.Release(directory);
+        if (!Files.DirectoryExists(directory))
+            return;
+        Clear(directory);
+        Files.DeleteDirectory(directory);
+        Files.SyncDirectory(_rangesDirectory);
+    }
+
+    /// <summary>Opens the files of a listed replica, and then marks it as opened.</summary>
+    public T OpenReplica<T>(
+        RangeId range,
+        bool isEventual,
+        Func<ReplicaManifest.Entry, T> open,
+        Func<T, WalRecovery> recoveryOf
+    )
+        where T : IDisposable
+    {
+        var directory = DirectoryOf(range);
+        var entry = FindReplica(range) ?? throw new IOException($"this node has no replica of range {range}");
+        if (entry.IsEventual != isEventual)
+            throw new InvalidOperationException(
+                $"the replica of range {range} is {(entry.IsEventual ? "eventual" : "strong")}"
+            );
+        if (StorageFaults.OpenMissingAsEmpty && !HasFiles(directory))
+            entry = entry with { IsOpened = false };
+        if (entry.IsOpened && !HasFiles(directory))
+            throw new WalCorruptionException(
+                directory,
+                0,
+                "the manifest lists this replica, but its files are missing"
+            );
+        if (!entry.IsOpened)
+            MakeEmpty(directory);
+        var replica = open(entry);
+        try
+        {
+            lock (_manifestLock)
+                Manifest.MarkOpened(range, entry.Id);
+        }
+        catch
+        {
+            replica.Dispose();
+            throw;
+        }
+
+        if (recoveryOf(replica).TornBytes > 0)
+            NodeStorageLog.TornTail(_logger, range, recoveryOf(replica).TornBytes);
+        return replica;
+    }
+
+    /// <summary>
+    /// About how many bytes a new replica needs of one that is not in memory; zero if its files have just been deleted.
+    /// </summary>
+    public long EstimateBytes(RangeId range)
+    {
+        try
+        {
+            return ClosedLogSize.Estimate(Files, DirectoryOf(range));
+        }
+        catch (IOException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>The size of all files of a replica; zero if they have just been deleted.</summary>
+    public long FileBytes(RangeId range)
+    {
+        var directory = DirectoryOf(range);
+        try
+        {
+            return Files
+                .ListFiles(directory)
+                .Sum(name =>
+                {
+                    using var file = Files.OpenRead(Path.Combine(directory, name));
+                    return file.Length;
+                });
+        }
+        catch (IOException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>The size of the newest checkpoint of a closed replica; zero if it has none.</summary>
+    public long CheckpointBytes(RangeId range)
+    {
+        try
+        {
+            return Files.DirectoryExists(DirectoryOf(range))
+                ? ClosedLogSize.OfCheckpoint(Files, DirectoryOf(range))
+                : 0;
+        }
+        catch (IOException)
+        {
+            return 0; // opening the replica meets the error again, and reports it
+        }
+    }
+
+    public bool HasFiles(string directory) => Files.DirectoryExists(directory) && Files.ListFiles(directory).Count > 0;
+
+    /// <summary>
+    /// Removes leftovers of a crash before the replica was marked as opened. No other node has seen them.
+    /// </summary>
+    private void MakeEmpty(string directory)
+    {
+        if (Files.DirectoryExists(directory))
+        {
+            Clear(directory);
+            return;
+        }
+
+        Files.CreateDirectory(directory);
+        Files.SyncDirectory(_rangesDirectory);
+    }
+
+    private void Clear(string directory)
+    {
+        foreach (var file in Files.ListFiles(directory))
+            Files.Delete(Path.Combine(directory, file));
+    }
+
+    /// <summary>Where the replica of a range has its files.</summary>
+    public string DirectoryOf(RangeId range) => Path.Combine(_rangesDirectory, range.ToString());
+}

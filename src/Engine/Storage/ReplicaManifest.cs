@@ -1,0 +1,315 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using GrainDb.Engine.Wal;
+using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>
+/// <c>manifest.json</c>: the replicas that this node has, and the ids of those that it had. A replica is listed before
+/// its directory is created. It is marked as opened once its log exists, before its first record and first promise. So
+/// a marked replica without files was lost, and must not be replaced by an empty one. An unmarked replica has never
+/// told other nodes anything.
+/// <para>
+/// The id of a removed replica stays in the manifest while its range exists. It is written before the files are
+/// deleted. So after a crash no half-deleted replica is used, and the id cannot be created again.
+/// </para>
+/// Not thread-safe.
+/// </summary>
+internal sealed class ReplicaManifest
+{
+    private const string FileName = "manifest.json";
+
+    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.3.0 has 3.</summary>
+    private const int Format = 4;
+
+    /// <summary>Has no eventual replicas.</summary>
+    private const int OldestFormat = 2;
+
+    private readonly IWalFileSystem _files;
+    private readonly string _path;
+    private Content _content;
+
+    private ReplicaManifest(IWalFileSystem files, string path, Content content)
+    {
+        _files = files;
+        _path = path;
+        _content = content;
+    }
+
+    /// <summary>A replica in the manifest.</summary>
+    /// <param name="Id">The replica's id, which is also in the headers of its files.</param>
+    /// <param name="IsOpened">Whether its log has ever been opened. From then on its files must exist.</param>
+    /// <param name="Initial">The voters until a record of the log changes them.</param>
+    internal sealed record Entry(Guid Id, bool IsOpened, RangeConfiguration Initial)
+    {
+        /// <summary>The conflict policy of an eventual keyspace; null in a strong one. It never changes.</summary>
+        public ConflictPolicy? Conflict { get; init; }
+
+        public bool IsEventual => Conflict is not null;
+
+        /// <summary>Whether its range was split off another one, so that it began without a vote.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsUnfilled { get; init; }
+    }
+
+    /// <summary>The content of the file.</summary>
+    /// <param name="Format">Version of the format.</param>
+    /// <param name="Replicas">The replicas, by range.</param>
+    /// <param name="Removed">The ids of removed replicas, by range. They can never be created again.</param>
+    /// <param name="MetaOfferedTo">
+    /// The replica to which this node has committed its own for forming the catalog. It never changes.
+    /// </param>
+    internal sealed record Content(
+        int Format,
+        ImmutableSortedDictionary<long, Entry> Replicas,
+        ImmutableSortedDictionary<long, ImmutableArray<Guid>> Removed,
+        Guid? MetaOfferedTo
+    );
+
+    /// <summary>Whether earlier releases refuse the directory.</summary>
+    public bool IsRaised => _content.Format == Format;
+
+    public IReadOnlyDictionary<long, Entry> Replicas => _content.Replicas;
+
+    /// <summary>The replica to which this node has committed its own for forming the catalog.</summary>
+    public Guid? MetaOfferedTo => _content.MetaOfferedTo;
+
+    /// <summary>Replicas whose removal was interrupted by a crash.</summary>
+    public IReadOnlyList<(RangeId Range, Guid Replica)> PartlyRemoved =>
+        [
+            .. _content
+                .Replicas.Where(replica => IsRemoved(new RangeId(replica.Key), replica.Value.Id))
+                .Select(replica => (new RangeId(replica.Key), replica.Value.Id)),
+        ];
+
+    /// <summary>Lets a host refuse the directory of a later release before it changes any file.</summary>
+    /// <exception cref="NodeStartException">A later release has used the directory.</exception>
+    public static void RefuseNewer(IWalFileSystem files, string directory)
+    {
+        try
+        {
+            Load(files, directory);
+        }
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
+        {
+            // The node's storage meets it again, and reports it.
+        }
+    }
+
+    /// <exception cref="NodeStartException">A later release has used the directory.</exception>
+    /// <exception cref="WalCorruptionException">The file is damaged.</exception>
+    public static ReplicaManifest Load(IWalFileSystem files, string directory)
+    {
+        var path = Path.Combine(directory, FileName);
+        if (!files.FileExists(path))
+            return new(
+                files,
+                path,
+                new Content(
+                    Format - 1, // until it is raised, the last release may still take the directory
+                    ImmutableSortedDictionary<long, Entry>.Empty,
+                    ImmutableSortedDictionary<long, ImmutableArray<Guid>>.Empty,
+                    null
+                )
+            );
+        try
+        {
+            // The format comes first, because a later one may have other members.
+            using var json = JsonDocument.Parse(DurableFile.ReadAll(files, path));
+            if (FormatOf(json.RootElement) is var format and > Format)
+                throw new NodeStartException(
+                    $"a later release has used {directory}: its manifest has format {format}, and this release reads "
+                        + $"up to {Format}. Start the later release again"
+                );
+            var content = json.Deserialize(ReplicaManifestJson.Default.Content);
+            if (content is not { Format: >= OldestFormat and <= Format })
+                throw new WalCorruptionException(
+                    path,
+                    0,
+                    $"unknown format {content?.Format}; this version reads formats {OldestFormat} to {Format}"
+                );
+            return new(files, path, content);
+        }
+        catch (JsonException exception)
+        {
+            throw new WalCorruptionException(path, exception.BytePositionInLine ?? 0, exception.Message);
+        }
+    }
+
+    /// <summary>Shuts earlier releases out of the directory. Must precede everything that they cannot read.</summary>
+    public void Raise()
+    {
+        var raised = _content with { Format = Format };
+        try
+        {
+            Write(raised);
+        }
+        catch (DiskFullException)
+        {
+            // An upgrade must not need space. Every release begins the file with this text, and one byte cannot tear.
+            var start = "{\"format\":"u8;
+            if (!DurableFile.ReadAll(_files, _path).AsSpan().StartsWith(start))
+                throw;
+            using var file = _files.Open(_path);
+            file.Write(start.Length, [(byte)('0' + Format)]);
+            file.Sync();
+            _content = raised;
+        }
+    }
+
+    public Entry? Find(RangeId range) => _content.Replicas.GetValueOrDefault(range.Value);
+
+    public bool IsRemoved(RangeId range, Guid replica) =>
+        _content.Removed.TryGetValue(range.Value, out var removed) && removed.Contains(replica);
+
+    /// <summary>
+    /// Lists new replicas, all or none. Those that are already listed stay. A replica that was never opened is
+    /// replaced, because no other node knows it.
+    /// </summary>
+    /// <returns>Null if all are listed, otherwise the reason why none is.</returns>
+    public Failure? Add(IReadOnlyList<PlannedReplica> planned)
+    {
+        var replicas = _content.Replicas.ToBuilder();
+        var removed = _content.Removed;
+        foreach (var plan in planned)
+        {
+            var (range, id, initial) = plan;
+            var existing = replicas.GetValueOrDefault(range.Value);
+            if (IsRemoved(range, id))
+                return Failure.NotApplied(
+                    ErrorCode.RangeMoved,
+                    $"replica {id} of range {range} was removed from this node and cannot be created again"
+                );
+            if (existing is { IsOpened: true } && existing.Id != id)
+                return Failure.NotApplied(
+                    ErrorCode.RangeMoved,
+                    $"range {range} has replica {existing.Id} on this node; remove it before creating replica {id}"
+                );
+            if (existing?.Id == id)
+                continue;
+            if (existing is not null)
+                removed = WithRemoved(removed, range, existing.Id);
+            replicas[range.Value] = new Entry(id, IsOpened: false, initial)
+            {
+                Conflict = plan.Conflict,
+                IsUnfilled = plan.IsUnfilled,
+            };
+        }
+
+        Write(_content with { Replicas = replicas.ToImmutable(), Removed = removed });
+        return null;
+    }
+
+    /// <exception cref="InvalidOperationException">Another replica has replaced it.</exception>
+    public void MarkOpened(RangeId range, Guid replica)
+    {
+        if (Find(range) is not { } entry || entry.Id != replica)
+            throw new InvalidOperationException($"replica {replica} of range {range} is no longer on this node");
+        if (!entry.IsOpened)
+            Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { IsOpened = true }) });
+    }
+
+    /// <summary>Sets the first configuration of a replica that was never opened.</summary>
+    public void SetInitial(RangeId range, Guid replica, RangeConfiguration initial)
+    {
+        if (
+            Find(range) is not { IsOpened: false } entry
+            || entry.Id != replica
+            || entry.Initial != RangeConfiguration.Unknown
+        )
+            throw new InvalidOperationException(
+                $"replica {replica} of range {range} already has a configuration or was opened"
+            );
+        Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { Initial = initial }) });
+    }
+
+    /// <summary>Commits this node's replica of the catalog to the first replica that asks.</summary>
+    public void OfferMeta(Guid formingReplica)
+    {
+        if (_content.MetaOfferedTo is null)
+            Write(_content with { MetaOfferedTo = formingReplica });
+    }
+
+    /// <summary>Lists a replica whose files have taken the place of another one's, and retires that one's id.</summary>
+    public void Replace(RangeId range, Entry entry) =>
+        Write(
+            _content with
+            {
+                Replicas = _content.Replicas.SetItem(range.Value, entry),
+                Removed = WithRemoved(_content.Removed, range, Find(range)!.Id),
+            }
+        );
+
+    /// <summary>The first half of a removal: retires the id, so that it cannot be created again.</summary>
+    public void Retire(RangeId range, Guid replica)
+    {
+        if (!IsRemoved(range, replica))
+            Write(_content with { Removed = WithRemoved(_content.Removed, range, replica) });
+    }
+
+    /// <summary>The second half of a removal, after the files have been deleted.</summary>
+    public void Unlist(RangeId range, Guid replica)
+    {
+        if (Find(range)?.Id == replica)
+            Write(_content with { Replicas = _content.Replicas.Remove(range.Value) });
+    }
+
+    /// <summary>Removes everything about a deleted range. Range ids are never reused.</summary>
+    public void Forget(RangeId range) =>
+        Write(
+            _content with
+            {
+                Replicas = _content.Replicas.Remove(range.Value),
+                Removed = _content.Removed.Remove(range.Value),
+            }
+        );
+
+    /// <summary>The ranges of which this node has or had a replica.</summary>
+    public IReadOnlyList<RangeId> KnownRanges() =>
+        [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
+
+    private static int FormatOf(JsonElement content) =>
+        content.ValueKind == JsonValueKind.Object
+        && content.TryGetProperty("format", out var member)
+        && member.ValueKind == JsonValueKind.Number
+        && member.TryGetInt32(out var format)
+            ? format
+            : 0;
+
+    private static ImmutableSortedDictionary<long, ImmutableArray<Guid>> WithRemoved(
+        ImmutableSortedDictionary<long, ImmutableArray<Guid>> removed,
+        RangeId range,
+        Guid replica
+    ) => removed.SetItem(range.Value, removed.TryGetValue(range.Value, out var known) ? known.Add(replica) : [replica]);
+
+    /// <summary>
+    /// Writes the file before the memory changes, so that the node never acts on something that a crash could undo.
+    /// </summary>
+    private void Write(Content changed)
+    {
+        if (changed == _content)
+            return;
+        DurableFile.Replace(
+            _files,
+            _path,
+            JsonSerializer.SerializeToUtf8Bytes(changed, ReplicaManifestJson.Default.Content)
+        );
+        _content = changed;
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    IgnoreReadOnlyProperties = true,
+    RespectRequiredConstructorParameters = true
+)]
+[JsonSerializable(typeof(ReplicaManifest.Content))]
+internal sealed partial class ReplicaManifestJson : JsonSerializerContext;

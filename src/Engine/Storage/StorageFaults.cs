@@ -1,0 +1,15 @@
+namespace GrainDb.Engine.Storage;
+
+/// <summary>Deliberate errors of a node's storage. See <c>DeliberateError</c>.</summary>
+internal static class StorageFaults
+{
+#if DEBUG
+    public static readonly DeliberateError
+#else
+    public const bool // false, so that the compiler leaves their branches out
+#endif
+        // A listed replica whose files are missing is opened as an empty one.
+        OpenMissingAsEmpty = new(),
+        // The manifest gets its name before its bytes are durable.
+        RenameBeforeSync = new();
+}

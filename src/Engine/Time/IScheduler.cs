@@ -1,0 +1,28 @@
+namespace GrainDb.Engine.Time;
+
+/// <summary>The threads that a host lends to its node. The simulator has only one, and lets time pass instead.</summary>
+internal interface IScheduler
+{
+    /// <summary>Runs work that may wait for the disk, and for which nobody waits.</summary>
+    void Schedule(Action work);
+
+    /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
+    Task<T> RunAsync<T>(Func<T> work);
+
+    /// <summary>Runs work that blocks for seconds, so that it takes no thread from the requests.</summary>
+    Task<T> RunLongAsync<T>(Func<T> work);
+
+    /// <summary>Runs work that waits for the disk on the caller's thread.</summary>
+    void Block(Action work);
+
+    Task RunAsync(Action work) => RunAsync(Returning(work));
+
+    Task RunLongAsync(Action work) => RunLongAsync(Returning(work));
+
+    private static Func<bool> Returning(Action work) =>
+        () =>
+        {
+            work();
+            return true;
+        };
+}

@@ -1,0 +1,66 @@
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Storage;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>The loops that keep a node's disk and memory in order.</summary>
+internal sealed class MaintenanceParts
+{
+    public MaintenanceParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control)
+    {
+        var (node, options, scheduler, time) = (host.Settings, host.Storage, host.Scheduler, host.Time);
+        var (storage, memory, runs, view) = (replicas.Storage, replicas.Memory, replicas.Runs, control.View);
+        Garbage = new(view, storage, memory, runs, host.Clock, scheduler);
+        var idle = new IdleGarbage(
+            node,
+            replicas.Strong,
+            storage,
+            memory,
+            host.Clock,
+            view,
+            Garbage,
+            options,
+            control.Elections,
+            time
+        );
+        var multiRegion = new MultiRegionRanges(node, replicas.Strong, view, time, host.Log<MultiRegionRanges>());
+        Ranges = new(
+            replicas.Strong,
+            replicas.All,
+            memory,
+            multiRegion,
+            view,
+            Garbage,
+            idle,
+            options,
+            time,
+            host.Log<RangeMaintenance>()
+        );
+        Loops =
+        [
+            multiRegion,
+            Ranges,
+            new DiskWatch(node, storage, time, host.Log<DiskWatch>()),
+            new DueCheckpoints(replicas.All, view, options, time, host.Log<DueCheckpoints>()),
+            new RunFlushes(node, memory, runs, scheduler, time, host.Log<RunFlushes>()),
+            new RunMerges(runs, replicas.All, view, options, scheduler, time, host.Log<RunMerges>()),
+            new RunScrub(
+                storage,
+                runs,
+                replicas.Eventual,
+                control.Elections,
+                options,
+                scheduler,
+                time,
+                host.Log<RunScrub>()
+            ),
+        ];
+    }
+
+    public GarbageCollection Garbage { get; }
+
+    public RangeMaintenance Ranges { get; }
+
+    public IReadOnlyList<BackgroundLoop> Loops { get; }
+}

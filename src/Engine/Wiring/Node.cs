@@ -1,0 +1,103 @@
+using GrainDb.Engine.Drivers;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Outcomes;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>
+/// One node of the database. A silo and the simulator run this same class. The host opens the storage, starts the
+/// replicas and then the <see cref="Loops"/>, and passes the calls of clients and other nodes to the parts.
+/// </summary>
+internal sealed class Node : IDisposable
+{
+    public Node(NodeEnvironment host)
+    {
+        // Leaders report to recovery, and recovery calls leaders. No leader exists before the constructor has ended.
+        Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
+        Replicas = new(host, host.Taps.Recovery(Reports));
+        Control = new(host, Replicas);
+        Requests = new(host, Replicas, Control);
+        Moves = new(host, Replicas, Control);
+        Repairs = new(host, Replicas, Control, Requests);
+        Maintenance = new(host, Replicas, Control);
+
+        Endpoint = new(host, Replicas, Repairs.Filling);
+        Acceptors = new(host.Nodes, Replicas.Strong, Control.View, host.Time);
+        Reads = new(host.Nodes, Replicas.Strong, Control.View);
+
+        IJob[] jobs = [Control.KeyspaceJob, .. Moves.Jobs, .. Repairs.Jobs];
+        Loops =
+        [
+            new LeaderTicks(Replicas.Strong, host.Replication, host.Time, host.Log<LeaderTicks>()),
+            new TransactionRecoveries(
+                Reports,
+                Requests.Recovery,
+                Requests.Coordinators,
+                host.Time,
+                host.Log<TransactionRecoveries>()
+            ),
+            new LeaseSupervisor(
+                host.Settings,
+                Control.View,
+                Replicas.Local,
+                Requests.LeaseRanges,
+                host.Time,
+                host.Log<LeaseSupervisor>()
+            ),
+            Repairs.Fencing,
+            .. Moves.Loops,
+            .. Maintenance.Loops,
+            .. jobs.Select(job => new JobDriver(job, host.Nodes, Control.Catalog, host.Control, host.Time, host.Logs)),
+        ];
+    }
+
+    public RecoveryReports Reports { get; }
+
+    public ReplicaParts Replicas { get; }
+
+    public ControlParts Control { get; }
+
+    public RequestParts Requests { get; }
+
+    public MoveParts Moves { get; }
+
+    public RepairParts Repairs { get; }
+
+    public MaintenanceParts Maintenance { get; }
+
+    public NodeEndpoint Endpoint { get; }
+
+    public AcceptorCalls Acceptors { get; }
+
+    public ReplicaReads Reads { get; }
+
+    public IReadOnlyList<BackgroundLoop> Loops { get; }
+
+    /// <summary>Call it when the data directory is open, before the first call of another node.</summary>
+    public void StartReplicas()
+    {
+        Replicas.Strong.Start();
+        Replicas.Eventual.Start();
+    }
+
+    /// <summary>Call it after the last call, and before the data directory is closed.</summary>
+    public Task StopReplicasAsync(CancellationToken cancellationToken)
+    {
+        Requests.Resolutions.Stop();
+        return Task.WhenAll(
+            Replicas.Eventual.StopAsync(cancellationToken),
+            Replicas.Strong.StopAsync(cancellationToken)
+        );
+    }
+
+    public void Dispose()
+    {
+        Requests.Dispose();
+
+        foreach (var loop in Loops)
+            loop.Dispose();
+    }
+}

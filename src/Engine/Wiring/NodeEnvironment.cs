@@ -1,0 +1,58 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>All that a <see cref="Node"/> gets from its host, which is a silo or the simulator.</summary>
+internal sealed record NodeEnvironment
+{
+    public required INodeSettings Settings { get; init; }
+
+    public required IStorageSettings Storage { get; init; }
+
+    public required ReplicationOptions Replication { get; init; }
+
+    public required ControlOptions Control { get; init; }
+
+    public required NodeBounds Bounds { get; init; }
+
+    /// <summary>The machine's own clocks and timers.</summary>
+    public required TimeProvider Time { get; init; }
+
+    /// <summary>The time on which the nodes agree. <see cref="Clock"/> follows it.</summary>
+    public required TimeProvider DatabaseTime { get; init; }
+
+    public required HybridLogicalClock Clock { get; init; }
+
+    public required IWalFileSystem Files { get; init; }
+
+    /// <summary>The membership, the calls to other nodes, threads and random numbers.</summary>
+    public required INodes Nodes { get; init; }
+
+    /// <summary>Carries the messages of a range's leader to its other replicas.</summary>
+    public required Func<RangeId, IReplicaTransport> TransportOf { get; init; }
+
+    /// <summary>Makes the way to the coordinators of interactive transactions, which the host keeps.</summary>
+    public required Func<TransactionRegions, ICoordinators> CoordinatorsOf { get; init; }
+
+    /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
+    public required Func<ulong> Secrets { get; init; }
+
+    /// <summary>Gets how long a one-request transaction took, and why it did not commit.</summary>
+    public required Action<TimeSpan, Failure?> OnTransactionAnswered { get; init; }
+
+    public required ILoggerFactory Logs { get; init; }
+
+    public required NodeTaps Taps { get; init; }
+
+    public IScheduler Scheduler => Nodes.Scheduler;
+
+    public ILogger<T> Log<T>() => Logs.CreateLogger<T>();
+}

@@ -1,0 +1,83 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Life;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Transactions;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>A node's data directory, its memory, and the replicas in both.</summary>
+internal sealed class ReplicaParts
+{
+    private long _runFailures;
+
+    public ReplicaParts(NodeEnvironment host, ITransactionRecovery recovery)
+    {
+        var (node, scheduler, time, logger) = (host.Settings, host.Scheduler, host.Time, host.Log<NodeStorage>());
+        Storage = new(node, host.Storage, host.Files, host.Nodes.NewId, logger);
+        Memory = new(node.Name, host.Storage.MemoryBudgetBytes);
+        Runs = new(Memory, scheduler.Schedule)
+        {
+            Use = host.Storage.RunUse,
+            Sizes = host.Bounds.RunSizes,
+            Reserve = Storage.Reserve,
+            MayAmendCheckpoints = false, // until the catalog is known
+            FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
+            Failed = exception => TellRunFailure(logger, exception),
+            Blocking = scheduler.Block,
+        };
+        Opener = new(node, host.Storage, host.Bounds, Storage, host.Clock, Memory, Runs, logger);
+        Copies = new(node, Storage, time, host.Log<DiskWatch>());
+
+        var loading = new StateLoading(scheduler, time, host.Log<StateLoading>());
+        Local = new();
+        Strong = new(
+            node,
+            Opener,
+            host.Nodes,
+            Local,
+            host.TransportOf,
+            loading,
+            host.Replication,
+            recovery,
+            host.Taps.ReplicaTime(time),
+            host.Log<ReplicaHost>()
+        );
+        Eventual = new(node, Opener, host.Clock, Memory, Runs, scheduler, time, host.Log<EventualHost>());
+        All = new(Storage, Strong, Eventual, scheduler);
+        Leaders = host.Taps.Leaders(Strong);
+        Store = new ReplicaStore(Storage, Strong, Copies);
+    }
+
+    public NodeStorage Storage { get; }
+
+    public MemoryGuard Memory { get; }
+
+    public RunStorage Runs { get; }
+
+    public ReplicaOpener Opener { get; }
+
+    public IncomingCopies Copies { get; }
+
+    public LocalRanges Local { get; }
+
+    public ReplicaHost Strong { get; }
+
+    public EventualHost Eventual { get; }
+
+    public NodeReplicas All { get; }
+
+    public ILeaderHost Leaders { get; }
+
+    public IReplicaStore Store { get; }
+
+    /// <summary>Ever more rarely, because each round tries again.</summary>
+    private void TellRunFailure(ILogger logger, Exception exception)
+    {
+        if (long.IsPow2(Interlocked.Increment(ref _runFailures)))
+            NodeStorageLog.RunNotWritten(logger, exception.Message);
+    }
+}

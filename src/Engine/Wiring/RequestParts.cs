@@ -1,0 +1,110 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Keys;
+using GrainDb.Engine.Leases;
+using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Access;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>What a node does for its callers: strong keys, feeds, transactions and leases.</summary>
+internal sealed class RequestParts : IDisposable
+{
+    private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
+
+    public RequestParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control)
+    {
+        var (nodes, leaders, clock, time) = (host.Nodes, replicas.Leaders, host.Clock, host.Time);
+        var (view, router) = (control.View, control.Router);
+        Regions = new(nodes, view);
+        Ranges = new(view, control.Requests, router, control.Fence);
+        Resolutions = new(
+            (range, decided) => Ranges.ResolveAsync(range, decided, ResolveTimeout),
+            host.Scheduler.Schedule,
+            time
+        )
+        {
+            MaxWaiting = host.Bounds.MaxResolutions,
+        };
+        Context = host.Taps.Coordination(NewContext(host, leaders, view));
+
+        Refusals = new(view, router);
+        var reads = new ReadRouting(nodes, leaders, view, router, time);
+        Keys = new(view, control.Requests, nodes, leaders, router, reads, control.Fence, Refusals, Context, time);
+        Feeds = new(view, control.Requests, router, nodes, clock, time);
+
+        Coordinators = host.CoordinatorsOf(Regions);
+        Search = new(view, nodes, Coordinators, control.Elections, clock, time);
+        Outcomes = new(Coordinators, Search, nodes, view, time);
+        Recovery = new(Context.Ranges, Context.Resolutions, clock);
+        Memories = new(leaders);
+        SystemTransactions = new(Context, view, router, host.OnTransactionAnswered);
+
+        LeaseRanges = new LeaseRanges(Keys, SystemTransactions, view, router);
+        var homes = new LeaseHomes(host.Settings, view, nodes, control.Keyspaces, time);
+        Leases = new(LeaseRanges, Refusals, homes, view, replicas.Memory, Context, time);
+        LeaseDirectory = new(LeaseRanges, view, time);
+        OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
+    }
+
+    public TransactionRegions Regions { get; }
+
+    public TransactionRanges Ranges { get; }
+
+    public ResolutionQueue Resolutions { get; }
+
+    public CoordinatorContext Context { get; }
+
+    public RefusalRanges Refusals { get; }
+
+    public KeyValueStore Keys { get; }
+
+    public ChangeFeed Feeds { get; }
+
+    public ICoordinators Coordinators { get; }
+
+    public TransactionSearch Search { get; }
+
+    public TransactionOutcomes Outcomes { get; }
+
+    public TransactionRecovery Recovery { get; }
+
+    public LeaderMemories Memories { get; }
+
+    public SystemTransactions SystemTransactions { get; }
+
+    public ILeaseRanges LeaseRanges { get; }
+
+    public LeaseStore Leases { get; }
+
+    public LeaseDirectory LeaseDirectory { get; }
+
+    public ClientTransactions OneRequest { get; }
+
+    public void Dispose() => Search.Dispose();
+
+    private CoordinatorContext NewContext(NodeEnvironment host, ILeaderHost leaders, CatalogCache view) =>
+        new()
+        {
+            Ranges = Ranges,
+            Resolutions = Resolutions,
+            Clock = host.Clock,
+            Time = host.DatabaseTime,
+            Node = host.Settings.Name,
+            MaxValueBytes = host.Settings.MaxValueBytes,
+            IsLedHere = range => leaders.FindLeader(range) is not null,
+            AnchorRank = Regions.AnchorRank,
+            UnreachableRegionOf = Regions.UnreachableRegionOf,
+            WithOrigin = Regions.WithOrigin,
+            WithOwner = (id, owner) =>
+                view.Current is { } snapshot
+                    ? TransactionOwner.Sign(id, snapshot.Catalog.DatabaseId, host.Settings.Name, owner)
+                    : id,
+            AreClocksRemote = () => host.Nodes.HasLinkedRegions,
+            ReadClocks = new NodeClocks(host.Nodes, host.Time).ReadAsync,
+            Random = host.Secrets,
+        };
+}

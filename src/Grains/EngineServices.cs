@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wiring;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Node;
+using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Transactions;
+using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Recovery;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using EngineNode = GrainDb.Engine.Wiring.Node;
+
+namespace GrainDb.Grains;
+
+/// <summary>Makes the silo the host of the engine's node, and offers that node's parts as services.</summary>
+internal static class EngineServices
+{
+    public static void AddEngine(this IServiceCollection services)
+    {
+        services.TryAddSingleton(NodeTaps.None);
+        services.AddSingleton(provider => new EngineNode(EnvironmentOf(provider)));
+        services.AddPart<EngineLifecycle>();
+
+        services.Offer(node => node.Reports);
+        services.Offer(node => node.Endpoint);
+        services.Offer(node => node.Acceptors);
+        services.Offer(node => node.Reads);
+        services.Offer(node => node.Replicas.Storage);
+        services.Offer(node => node.Replicas.Memory);
+        services.Offer(node => node.Replicas.Runs);
+        services.Offer(node => node.Replicas.Local);
+        services.Offer(node => node.Replicas.Strong);
+        services.Offer(node => node.Replicas.Eventual);
+        services.Offer(node => node.Replicas.All);
+        services.Offer(node => node.Replicas.Leaders);
+        services.Offer(node => node.Replicas.Store);
+        services.Offer(node => node.Control.Routes);
+        services.Offer(node => node.Control.File);
+        services.Offer(node => node.Control.View);
+        services.Offer(node => node.Control.Catalog);
+        services.Offer(node => node.Control.Requests);
+        services.Offer(node => node.Control.Elections);
+        services.Offer(node => node.Control.Campaign);
+        services.Offer(node => node.Control.Handover);
+        services.Offer(node => node.Control.Majorities);
+        services.Offer(node => node.Control.Keyspaces);
+        services.Offer(node => node.Control.Registration);
+        services.Offer(node => node.Control.Router);
+        services.Offer(node => node.Requests.Regions);
+        services.Offer(node => node.Requests.Ranges);
+        services.Offer(node => node.Requests.Context);
+        services.Offer(node => node.Requests.Feeds);
+        services.Offer(node => node.Requests.Search);
+        services.Offer(node => node.Requests.Outcomes);
+        services.Offer(node => node.Requests.Memories);
+        services.Offer(node => node.Requests.SystemTransactions);
+        services.Offer(node => node.Requests.LeaseRanges);
+        services.Offer(node => node.Requests.OneRequest);
+        services.Offer(node => node.Moves.Room);
+        services.Offer(node => node.Moves.Sizes);
+        services.Offer(node => node.Moves.Rules);
+        services.Offer(node => node.Moves.Splits);
+        services.Offer(node => node.Repairs.Surveys);
+        services.Offer(node => node.Repairs.Remains);
+        services.Offer(node => node.Repairs.Failover);
+        services.Offer(node => node.Repairs.LostWrites);
+        services.Offer(node => node.Repairs.Damaged);
+        services.Offer(node => node.Maintenance.Garbage);
+        services.Offer(node => node.Maintenance.Ranges);
+        services.Offer<IKeyspaceCatalog>(node => node.Control.Keyspaces);
+        services.Offer<IKeyValueStore>(node => node.Requests.Keys);
+        services.Offer<IChangeFeed>(node => node.Requests.Feeds);
+        services.Offer<ILeaseStore>(node => node.Requests.Leases);
+        services.Offer<ILeaseDirectory>(node => node.Requests.LeaseDirectory);
+        services.Offer<IRecovery>(node => node.Repairs.Recovery);
+        services.Offer<IRangeDamage>(node => node.Repairs.Damage);
+        services.Offer(node => node.Requests.Context.Commits);
+        services.Offer(node => (CoordinatorRoutes)node.Requests.Coordinators);
+    }
+
+    private static void Offer<T>(this IServiceCollection services, Func<EngineNode, T> part)
+        where T : class => services.AddSingleton(provider => part(provider.GetRequiredService<EngineNode>()));
+
+    /// <summary>None of these services may need a part of the node.</summary>
+    private static NodeEnvironment EnvironmentOf(IServiceProvider provider) =>
+        new()
+        {
+            Settings = provider.GetRequiredService<NodeOptions>(),
+            Storage = provider.GetRequiredService<StorageOptions>(),
+            Replication = provider.GetRequiredService<ReplicationOptions>(),
+            Control = provider.GetRequiredService<ControlOptions>(),
+            Time = provider.GetRequiredService<TimeProvider>(),
+            DatabaseTime = provider.GetRequiredService<DatabaseTime>(),
+            Clock = provider.GetRequiredService<HybridLogicalClock>(),
+            Files = provider.GetRequiredService<IWalFileSystem>(),
+            Nodes = provider.GetRequiredService<INodes>(),
+            Logs = provider.GetRequiredService<ILoggerFactory>(),
+            Taps = provider.GetRequiredService<NodeTaps>(),
+            Bounds = NodeBounds.Default,
+            TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
+            CoordinatorsOf = regions => ActivatorUtilities.CreateInstance<CoordinatorRoutes>(provider, regions),
+            Secrets = static () =>
+                BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+            OnTransactionAnswered = TransactionInstruments.Answered,
+        };
+}

@@ -1,0 +1,4 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Grains.Node;
+
+[assembly: TypeForwardedTo(typeof(NodeStartException))]

@@ -1,0 +1,22 @@
+using GrainDb.Engine.Storage;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>The same as <see cref="BrokenVariantTests"/> for the errors of a node's data directory.</summary>
+public sealed class BrokenStorageTests
+{
+    [Theory]
+    [InlineData(nameof(StorageFaults.OpenMissingAsEmpty), 1, "votes although it has forgotten")]
+    [InlineData(nameof(StorageFaults.RenameBeforeSync), 2, "a node does not start")]
+    public void An_error_breaks_its_property(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(StorageFaults), error);
+        var options = new RunOptions { Transactions = false, Scenario = Scenario.None }.Plain();
+        SeedSearch.Notices(error, seed, each =>
+            Run.One(each, options, Trace.None)
+                .Violations.Any(broken => broken.Contains(property, StringComparison.Ordinal))
+        );
+    }
+}

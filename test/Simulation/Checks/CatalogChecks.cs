@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Text;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs.Moves;
+using GrainDb.Engine.Ranges;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
+
+namespace GrainDb.Simulation.Checks;
+
+/// <summary>
+/// The safety properties, checked whenever the catalog is read or written, or a replica leads or is deleted.
+/// </summary>
+internal sealed class CatalogChecks(SimulatedCluster cluster)
+{
+    private readonly Dictionary<Timestamp, int> _contents = [];
+    private readonly Dictionary<Machine, CatalogSnapshot> _views = [];
+    private readonly Dictionary<RangeId, string> _uses = [];
+    private readonly Dictionary<RangeId, (Lsn Applied, RangeConfiguration Voters)> _committed = [];
+    private readonly Dictionary<(RangeId Range, Epoch), Candidate> _epochs = [];
+
+    /// <summary>The newest catalog that any node has read.</summary>
+    public CatalogSnapshot Newest { get; private set; } = null!;
+
+    /// <summary>The leaders that there were, without those of the catalog.</summary>
+    public int Epochs => _epochs.Keys.Count(epoch => epoch.Range != RangeId.Meta);
+
+    /// <summary>Changes of a range's voters that the catalog has recorded.</summary>
+    public int VoterChanges { get; private set; }
+
+    /// <summary>Checks a node's view, and returns whether no node had its version before.</summary>
+    public bool IsNew(Machine node, CatalogSnapshot view)
+    {
+        if (_views.GetValueOrDefault(node) == view)
+            return false;
+        var content = ContentOf(_views[node] = view);
+        if (!_contents.TryAdd(view.Version, content))
+        {
+            cluster.Expect(_contents[view.Version] == content, "two views of one version differ");
+            return false;
+        }
+
+        if (view.Version > Newest?.Version)
+            VoterChanges += view.Ranges.Count(range =>
+                Newest.FindRange(range.Id)?.Replicas.Except(range.Replicas).Any() == true
+            );
+        foreach (var range in view.Ranges)
+            CheckUse(range);
+        Newest = Newest?.Version > view.Version ? Newest : view;
+        foreach (
+            var name in view
+                .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
+                .Select(row => row.Keyspace.Name)
+        )
+        {
+            var ranges = view.FindKeyspace(name)!.Ranges;
+            cluster.Expect(
+                ranges is [{ Start: [] }, ..] and [.., { End: null }]
+                    && ranges.Zip(ranges.Skip(1)).All(pair => pair.First.End?.SequenceEqual(pair.Second.Start) == true),
+                $"the ranges of {name} do not cover all keys once"
+            );
+        }
+
+        return true;
+    }
+
+    public void OnWritten(MetaChange[] rows)
+    {
+        foreach (
+            var row in rows.Where(row =>
+                row.Row is not null && row.Key.StartsWith(MetaRows.RangePrefix, StringComparison.Ordinal)
+            )
+        )
+            CheckUse(MetaRows.Decode<RangeDescriptor>(row.Row));
+    }
+
+    public void OnLeading(RangeLeader leader) =>
+        cluster.Expect(
+            _epochs.TryAdd((leader.Range, leader.Epoch), leader.Candidate) || HasServed(leader),
+            $"two leaders of epoch {leader.Epoch}"
+        );
+
+    public bool HasBeenLed(RangeId range) => _epochs.Keys.Any(epoch => epoch.Range == range);
+
+    public bool HasServed(RangeLeader leader) =>
+        _epochs.GetValueOrDefault((leader.Range, leader.Epoch)) == leader.Candidate;
+
+    /// <summary>Remembers the committed voters, which a crash of the leader would hide.</summary>
+    public void NoteVoters(RangeId range)
+    {
+        foreach (var replica in cluster.Running.Select(node => node.Replicas.FindOpen(range)?.Replica))
+        {
+            if (replica?.AppliedLsn > _committed.GetValueOrDefault(range).Applied)
+                _committed[range] = (replica.AppliedLsn, replica.Configurations.At(replica.AppliedLsn));
+        }
+    }
+
+    /// <summary>A node deletes the directory of a replica. A voter may go only if its files are damaged.</summary>
+    public void OnDeleting(NodeProcess node, string directory)
+    {
+        var range = new RangeId(long.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture));
+        if (node.Machine.HadDamage || node.Storage.FindReplica(range) is not { Id: var replica })
+            return;
+        NoteVoters(range);
+        cluster.Expect(
+            Newest.IsDeleted(range) || _committed.GetValueOrDefault(range).Voters?.Contains(replica) != true,
+            $"a node deletes a voter of range {range}"
+        );
+    }
+
+    /// <summary>Some nodes scan the catalog, and others follow its changes.</summary>
+    private static int ContentOf(CatalogSnapshot view) =>
+        HashCode.Combine(
+            view.Ranges.Aggregate(0, (sum, range) => sum ^ HashCode.Combine(range.Generation, range.Replicas[^1].Id)),
+            view.Moves.Count,
+            view.Splits.Count(),
+            view.KeyspaceRows.Count,
+            view.Nodes.Count
+        );
+
+    private void CheckUse(RangeDescriptor range)
+    {
+        var use = $"{range.Keyspace} {Convert.ToHexString(range.Start)}";
+        cluster.Expect(_uses.TryAdd(range.Id, use) || _uses[range.Id] == use, $"id {range.Id} is used twice");
+    }
+}

@@ -1,0 +1,52 @@
+using GrainDb.Engine.Replication;
+using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Wal;
+using GrainDb.Simulation.Cluster;
+
+namespace GrainDb.Simulation.Hosting;
+
+/// <summary>The settings of a simulated node.</summary>
+internal sealed class MachineSettings(string name, string region, Profile profile) : INodeSettings, IStorageSettings
+{
+    public string Name => name;
+
+    public string Region => region;
+
+    public bool IsWitness => false;
+
+    public double Weight => 1;
+
+    public string DataDirectory => "/data";
+
+    public IReadOnlyList<string> BootstrapNodes { get; } =
+    [.. Enumerable.Range(0, profile.CatalogVoters).Select(Machine.NameOf)];
+
+    public string? HttpEndpoint => null;
+
+    public IdempotencyBounds Idempotency => profile.Idempotency.Bounds;
+
+    public TimeSpan BalanceAfter => profile.BalanceAfter;
+
+    public int MaxValueBytes => 4096;
+
+    public TimeSpan UnloadIdleAfter => profile.UnloadIdleAfter;
+
+    public long MemoryBudgetBytes => long.MaxValue;
+
+    public TimeSpan MaintenanceInterval => TimeSpan.FromSeconds(1);
+
+    public TimeSpan ShortestCollectionInterval => TimeSpan.FromSeconds(30);
+
+    /// <summary>So high that no checkpoint pauses, which would take real time.</summary>
+    public long CheckpointBytesPerSecond => 1L << 40;
+
+    public WalOptions Wal => profile.Wal;
+
+    public GroupCommitOptions GroupCommit => profile.GroupCommit;
+
+    public TimeSpan ScrubInterval => TimeSpan.FromDays(7);
+
+    public RunUse RunUse => profile.HasRuns ? RunUse.WhenNeeded : RunUse.Never;
+}

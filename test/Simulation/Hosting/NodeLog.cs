@@ -1,0 +1,59 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Simulation.Hosting;
+
+/// <summary>Writes a node's log into the trace, and ends the run at an error that no fault of the run explains.</summary>
+internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogger, ILoggerFactory
+{
+    private const int BrokenReplica = 1300;
+    private const int DamagedRun = 1150;
+
+    /// <summary>Whether a fault of the disk or the network can cause an exception.</summary>
+    public static bool IsExpected(Exception exception) =>
+        exception
+            is IOException
+                or WalBrokenException
+                or WalCorruptionException
+                or SimulatedCrashException
+                or GrainDbException
+                or TimeoutException
+                or NodeDownException;
+
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+    public void Dispose() { }
+
+    public IDisposable? BeginScope<TState>(TState state)
+        where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning || process.World.Trace.IsOn;
+
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
+    {
+        if (!process.IsAlive)
+            return;
+        if (process.World.Trace.IsOn)
+            machine.Trace($"[{eventId.Id}] {formatter(state, exception)} {exception?.Message}");
+        var isUnexplained = eventId.Id switch
+        {
+            BrokenReplica => !machine.HadDiskError && !machine.HadDamage,
+            DamagedRun => !machine.HadDamage,
+            _ => exception is not null && !IsExpected(exception),
+        };
+        if (isUnexplained)
+            process.World.Fail($"{machine.Name}: {formatter(state, exception)} {exception}");
+    }
+}

@@ -1,0 +1,187 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Wiring;
+using GrainDb.Grains.Node;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Clocks;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Hosting;
+
+/// <summary>One run of the program on a machine. It hosts the engine's node, as a silo does.</summary>
+internal sealed class NodeProcess
+{
+    public const string Ping = "ping";
+
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RoundWhileJoining = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RoundWhenJoined = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly NodeHealth _health;
+    private readonly Dictionary<RangeId, LeaderEndpoint> _leaders = [];
+
+    public NodeProcess(SimulatedCluster cluster, Machine machine, Random random)
+    {
+        (_cluster, Machine) = (cluster, machine);
+        var (profile, disk) = (cluster.Profile, machine.Disk);
+        Process = new(cluster.World, Name, random) { HasStopped = () => disk.Crashed };
+        Time = new NodeClock(Process, machine.Clocks, random);
+        Timestamps = new(Time, Profile.MaxClockOffset);
+        _health = new(Name, profile.Control, () => profile.DeadNodeTimeout);
+        (Calls, Coordinators) = (new(cluster, this, random), new(cluster, this));
+        Node = new(
+            new()
+            {
+                Settings = machine.Settings,
+                Storage = machine.Settings,
+                Replication = profile.Replication,
+                Control = profile.Control,
+                Bounds = profile.Bounds with
+                {
+                    RunSizes = machine.Runs?.DrawSizes() ?? profile.Bounds.RunSizes,
+                    MaxScannedCatalogRows = random.Next(3) == 0 ? profile.Bounds.MaxScannedCatalogRows : 0,
+                },
+                Time = Time,
+                DatabaseTime = Time,
+                Clock = Timestamps,
+                Files = disk,
+                Nodes = Calls,
+                TransportOf = new SimulatedTransport(cluster, this, random).Of,
+                CoordinatorsOf = _ => Coordinators,
+                Secrets = () => (ulong)random.NextInt64(),
+                OnTransactionAnswered = static (_, _) => { },
+                Logs = new NodeLog(machine, Process),
+                Taps = new()
+                {
+                    Leaders = host => new WatchedLeaders(cluster, this, host),
+                    Catalog = view => new WatchedCatalog(cluster, this, view),
+                },
+            }
+        );
+    }
+
+    public Node Node { get; }
+
+    public Machine Machine { get; }
+
+    public SimulatedProcess Process { get; }
+
+    public TimeProvider Time { get; }
+
+    public HybridLogicalClock Timestamps { get; }
+
+    public SimulatedCalls Calls { get; }
+
+    public SimulatedCoordinators Coordinators { get; }
+
+    public string Name => Machine.Name;
+
+    public HealthView Health => _health.View;
+
+    public ReplicaHost Replicas => Node.Replicas.Strong;
+
+    public NodeStorage Storage => Node.Replicas.Storage;
+
+    public ICatalog Catalog => Node.Control.Catalog;
+
+    public RequestParts Requests => Node.Requests;
+
+    /// <summary>Starts the node. Returns why its data directory cannot be used, or null.</summary>
+    public string? TryStart()
+    {
+        try
+        {
+            Storage.Open();
+            if (!Storage.Admission.IsCompleted)
+                Storage.Admit();
+        }
+        catch (Exception exception) when (exception is NodeStartException or IOException)
+        {
+            return exception.Message;
+        }
+
+        Node.StartReplicas();
+        foreach (var loop in Node.Loops)
+            Process.Start(() => loop.StartAsync(Calls.Scheduler, CancellationToken.None));
+        Process.Start(JoinAsync);
+        PingAll();
+        return null;
+    }
+
+    public IReadOnlyList<NodePing> Observe(HealthInput input) => _health.Step(input, Time.GetElapsedTime(0));
+
+    /// <summary>What the grain of a range's leader is in a silo.</summary>
+    public LeaderEndpoint LeaderOf(RangeId range) =>
+        _leaders.GetValueOrDefault(range)
+        ?? (
+            _leaders[range] = new(
+                range,
+                Name,
+                Node.Replicas.Leaders,
+                Node.Control.Campaign,
+                _cluster.Profile.Control,
+                Time
+            )
+        );
+
+    /// <summary>The search of a request asks this node to campaign.</summary>
+    public void GetRequest(RangeId range) => Process.Start(() => LeaderOf(range).CampaignAsync(ElectionReason.Request));
+
+    public void Trace(string line) => _cluster.World.Trace.Write(_cluster.World, Process, line);
+
+    private async Task JoinAsync()
+    {
+        await Task.Yield(); // the membership comes first
+        while (true)
+            await Task.Delay(await TryJoinAsync() ? RoundWhenJoined : RoundWhileJoining, Time);
+    }
+
+    private async Task<bool> TryJoinAsync()
+    {
+        var registration = Node.Control.Registration;
+        using var round = new CancellationTokenSource(LongestRound, Time);
+        try
+        {
+            if (await registration.JoinAsync(static _ => null, static () => false, round.Token) is { } refusal)
+            {
+                _cluster.World.Fail($"{Name} does not join: {refusal}");
+                return false;
+            }
+
+            var view = Catalog.Current!;
+            Observe(new HealthInput.Members([.. view.Members.Select(row => row.Name)], view.Lost));
+            await registration.ForgetDeletedAsync(view);
+            return true;
+        }
+        catch (Exception exception) when (exception is OperationCanceledException || NodeLog.IsExpected(exception))
+        {
+            return false;
+        }
+    }
+
+    private void PingAll()
+    {
+        foreach (var ping in Observe(new HealthInput.PingRound()))
+            Process.Start(() => PingAsync(ping));
+        _cluster.World.Schedule(_cluster.Profile.Control.PingInterval / Machine.Clocks.Rate, Process, PingAll);
+    }
+
+    private async Task PingAsync(NodePing ping)
+    {
+        var answer = await _cluster.Network.CallAsync(
+            Process,
+            ping.Node,
+            Ping,
+            () => new ValueTask<string>("pong"),
+            PingTimeout,
+            mayRepeat: false
+        );
+        Observe(new HealthInput.PingEnded(ping, answer is not null));
+    }
+}

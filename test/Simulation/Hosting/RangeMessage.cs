@@ -1,0 +1,14 @@
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Simulation.Hosting;
+
+/// <summary>A request to the leader of a range.</summary>
+/// <param name="Range">The range.</param>
+/// <param name="Content">The request.</param>
+internal sealed record RangeMessage(RangeId Range, object Content)
+{
+    /// <summary>The steps of a commit over several ranges are idempotent, so the network may repeat them.</summary>
+    public bool MayRepeat =>
+        Content is RangePrepare or RangeDecide or Resolution[] or RangeCommit { Others.Length: > 0 };
+}

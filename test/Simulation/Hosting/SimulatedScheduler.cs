@@ -1,0 +1,26 @@
+using GrainDb.Engine.Time;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Hosting;
+
+/// <summary>Runs a node's work as later events. Work on the disk takes its time before it runs, and then none.</summary>
+internal sealed class SimulatedScheduler(SimulatedProcess process, Func<TimeSpan> diskTime) : IScheduler
+{
+    public void Schedule(Action work) => process.World.Schedule(diskTime(), process, work);
+
+    public async Task<T> RunAsync<T>(Func<T> work)
+    {
+        await Task.Yield();
+        return work();
+    }
+
+    public async Task<T> RunLongAsync<T>(Func<T> work)
+    {
+        var due = new TaskCompletionSource();
+        Schedule(due.SetResult);
+        await due.Task;
+        return work();
+    }
+
+    public void Block(Action work) => work();
+}
