@@ -1,4 +1,4 @@
 using System.Runtime.CompilerServices;
-using GrainDb.Grains.Node;
+using GrainDb.Grains.Hosting;
 
 [assembly: TypeForwardedTo(typeof(NodeStartException))]

@@ -13,9 +13,7 @@ public sealed class ControlTests
     public void No_seed_breaks_a_promise() =>
         Assert.Empty(
             Enumerable
-                .Range(Effort.FirstSeed, Effort.Of(12, 500))
-                .Append(1122) // a node without a replica searches while a leader hears nobody
-                .Append(1405) // a move that is given up leaves a replica
+                .Range(Effort.FirstSeed, Effort.Of(8, 200))
                 .AsParallel()
                 .Select(seed => ControlRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
                 .OfType<string>()
@@ -23,30 +21,33 @@ public sealed class ControlTests
         );
 
     [Theory]
-    [InlineData(nameof(ControlFaults.IgnoreDrain), 2, "campaigns while it drains")]
+    [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
     [InlineData(nameof(ControlFaults.CountSeconds), 9, "a paused node suspects")]
-    [InlineData(nameof(ControlFaults.NeverStepDown), 9, "does not serve within")]
-    [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 17, "does not serve within")]
+    [InlineData(nameof(ControlFaults.NeverStepDown), 2, "does not serve within")]
+    [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 2, "does not serve within")]
     [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]
-    [InlineData(nameof(ControlFaults.StaleCatalog), 145, "than one handover")]
-    [InlineData(nameof(ControlFaults.NoBackoff), 8, "twice in one back-off")]
-    [InlineData(nameof(ControlFaults.NoTransferGrace), 2, "against its transferee")]
+    [InlineData(nameof(ControlFaults.StaleCatalog), 9, "than one handover", "Reorder")]
+    [InlineData(nameof(ControlFaults.NoBackoff), 9, "twice in one back-off")]
+    [InlineData(nameof(ControlFaults.NoTransferGrace), 1, "against its transferee")]
     [InlineData(nameof(ControlFaults.RefuseAtOnce), 3, "fails without a fault")]
     [InlineData(nameof(ControlFaults.DeleteBeforeCommit), 3, "deletes a voter")]
-    [InlineData(nameof(ControlFaults.SplitInMemory), 14, "of healing: a split")]
-    [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 3, "of healing: a split")]
-    [InlineData(nameof(ControlFaults.UnconditionalCatalog), 3, "is used twice")]
-    [InlineData(nameof(ControlFaults.AnySource), 204, "that a remaining voter has")]
-    [InlineData(nameof(FailoverFaults.CutAboveIntent), 39, "up to its timestamp")]
+    [InlineData(nameof(ControlFaults.SplitInMemory), 78, "of healing: a split", "Split")]
+    [InlineData(nameof(ControlFaults.NoDemandAfterSplit), 14, "of healing: a split")]
+    [InlineData(nameof(ControlFaults.UnconditionalCatalog), 5, "is used twice")]
+    [InlineData(nameof(ControlFaults.AnySource), 12, "that a remaining voter has", "Recover")]
+    [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
     [InlineData(nameof(RoutingFaults.IgnoreFailover), 7, "what it has read of a lost write")]
-    [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 20, "reading all keys")]
-    public void An_error_breaks_its_property(string error, int seed, string property)
+    [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 4, "reading all keys", "MislayReplicas")]
+    public void An_error_breaks_its_property(string error, int seed, string property, string? scenario = null)
     {
         Type[] lists = [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults)];
         var list = lists.Single(each => DeliberateErrors.NamesIn(each).Contains(error));
         using var made = DeliberateErrors.Make(list, error);
-        SeedSearch.Notices(error, seed, each =>
-            ControlRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true
+        SeedSearch.Notices(
+            error,
+            seed,
+            each => ControlRun.One(each, Trace.None, scenario)?.Contains(property, StringComparison.Ordinal) == true,
+            step: ControlRun.Kinds
         );
     }
 

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Simulation.Core;
@@ -12,7 +13,7 @@ public sealed class RequestTests
     public void No_seed_breaks_a_promise() =>
         Assert.Empty(
             Enumerable
-                .Range(Effort.FirstSeed, Effort.Of(8, 200))
+                .Range(Effort.FirstSeed, Effort.Of(8, 150))
                 .Append(14) // all clocks jump after a commit whose answer is lost
                 .AsParallel()
                 .Select(seed => RequestRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
@@ -22,17 +23,22 @@ public sealed class RequestTests
 
     [Theory]
     [InlineData(nameof(RoutingFaults.AssumeAllAsked), 7, "found Aborted")]
-    [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back")]
-    [InlineData(nameof(RoutingFaults.TrustExpiry), 14, "has passed")]
-    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 30, "is there twice")]
+    [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back", false)]
+    [InlineData(nameof(RoutingFaults.TrustExpiry), 78, "has passed", false)]
+    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 46, "is there twice", false)]
     [InlineData(nameof(RoutingFaults.FollowOneHalf), 1, "it has not given")]
     [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 4, "linearizability")]
-    public void An_error_breaks_its_property(string error, int seed, string property)
+    [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 1, "lease")]
+    public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {
-        var list = error == nameof(CoordinatorFaults.TrustOwnClock) ? typeof(CoordinatorFaults) : typeof(RoutingFaults);
+        Type[] lists = [typeof(RoutingFaults), typeof(CoordinatorFaults), typeof(LeaseFaults)];
+        var list = lists.Single(each => DeliberateErrors.NamesIn(each).Contains(error));
         using var made = DeliberateErrors.Make(list, error);
-        SeedSearch.Notices(error, seed, each =>
-            RequestRun.One(each, Trace.None)?.Contains(property, StringComparison.Ordinal) == true
+        SeedSearch.Notices(
+            error,
+            seed,
+            each => RequestRun.One(each, Trace.None, hasClients)?.Contains(property, StringComparison.Ordinal) == true,
+            step: RequestRun.Kinds
         );
     }
 

@@ -12,16 +12,29 @@ internal static class SeedSearch
 
     /// <summary>
     /// Tries the seed that is known to notice the error. A change of the machines can give that seed another run, so
-    /// the search then begins anew, and a warning names the seed to put into the test.
+    /// the search then begins anew, and a warning names the seed to put into the test. It tries the seeds that
+    /// differ from the known one by a multiple of <paramref name="step"/>.
     /// </summary>
-    public static void Notices(string error, int knownSeed, Func<int, bool> notices, int maxSeeds = MaxSeeds)
+    public static void Notices(
+        string error,
+        int knownSeed,
+        Func<int, bool> notices,
+        int maxSeeds = MaxSeeds,
+        int step = 1
+    )
     {
         maxSeeds = int.Parse(Environment.GetEnvironmentVariable("MAXS") ?? "1000", CultureInfo.InvariantCulture); //TMP
         if (Environment.GetEnvironmentVariable("ONLY")?.Split(' ').Contains(error) == false)
             return; //TMP
+        File.AppendAllText("/tmp/began", $"{error} "); //TMP
         if (notices(knownSeed))
             return;
-        foreach (var seeds in Enumerable.Range(1, maxSeeds).Chunk(SeedsAtOnce))
+        foreach (
+            var seeds in Enumerable
+                .Range(1, maxSeeds)
+                .Select(index => (index * step) + (knownSeed % step))
+                .Chunk(SeedsAtOnce)
+        )
         {
             if (seeds.AsParallel().Where(notices).ToList() is [_, ..] noticing)
             {

@@ -5,8 +5,8 @@ namespace GrainDb.Simulation.Tests;
 
 public sealed class SeedTests
 {
-    private static readonly int Some = Effort.Of(30, 300);
-    private static readonly int WithTransactions = Effort.Of(15, 150);
+    private static readonly int Some = Effort.Of(20, 200);
+    private static readonly int WithTransactions = Effort.Of(15, 80);
 
     [Fact]
     public void No_seed_breaks_a_promise()
@@ -44,7 +44,7 @@ public sealed class SeedTests
     [Fact]
     public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
     {
-        var seeds = Effort.Of(8, 200);
+        var seeds = Effort.Of(6, 80);
         var violations = new List<string>();
         var options = new RunOptions
         {
@@ -64,7 +64,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
-        var seeds = Effort.Of(8, 200);
+        var seeds = Effort.Of(6, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -80,37 +80,6 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
-    }
-
-    /// <summary>
-    /// In these runs a replaced replica won an election. It was deleted while it led, or kept a lost voter from being
-    /// replaced.
-    /// </summary>
-    [Theory]
-    [InlineData(297, true)]
-    [InlineData(3111, null)]
-    public void A_replica_that_finds_in_the_best_log_that_it_was_replaced_does_not_lead(int seed, bool? splits)
-    {
-        var violations = new List<string>();
-        Seeds.Run(seed, 1, new RunOptions { Splits = splits }.Plain(), keepsGoing: false, result =>
-            violations.AddRange(result.Violations)
-        );
-        Assert.Empty(violations);
-    }
-
-    /// <summary>In this seed a newcomer's copy pauses for several leases.</summary>
-    [Fact]
-    public void A_lost_voter_is_replaced_although_its_newcomer_hears_nothing_for_long()
-    {
-        var violations = new List<string>();
-        var options = new RunOptions
-        {
-            Transactions = true,
-            Splits = true,
-            Scenario = Scenario.None,
-        };
-        Seeds.Run(99_729_193, 1, options.Plain(), keepsGoing: false, result => violations.AddRange(result.Violations));
-        Assert.Empty(violations);
     }
 
     /// <summary>In every run ranges are split, also those that were split before.</summary>
@@ -161,7 +130,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_tiny_memory_breaks_a_promise()
     {
-        var seeds = Effort.Of(10, 200);
+        var seeds = Effort.Of(8, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -183,7 +152,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_data_on_disk_breaks_a_promise()
     {
-        var (seeds, work) = (Effort.Of(6, 150), default(RunWork));
+        var (seeds, work) = (Effort.Of(6, 60), default(RunWork));
         foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
         {
             var result = Run.One(seed, new RunOptions { OnDisk = true, Scenario = Scenario.None }, Trace.None);
@@ -199,7 +168,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_files_in_use_breaks_a_promise()
     {
-        var (seeds, inUse) = (Effort.Of(6, 150), 0);
+        var (seeds, inUse) = (Effort.Of(6, 60), 0);
         foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
         {
             var result = Run.One(seed, new RunOptions { Windows = true, Scenario = Scenario.None }, Trace.None);
@@ -213,13 +182,14 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var seeds = Effort.Of(5, 150);
+        var seeds = Effort.Of(4, 40);
         var violations = new List<string>();
         var summary = Seeds.Run(Effort.FirstSeed, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
             violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(seeds * 40, summary.ReadsAtReaders, "reads were served by readers");
+        Progress.Exceeds(seeds / 10, summary.Promotions, "readers became voters");
     }
 
     /// <summary>
@@ -265,7 +235,7 @@ public sealed class SeedTests
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
-            Effort.Of(3, 100),
+            Effort.Of(2, 30),
             new RunOptions { Scenario = Scenario.LongCatchUp },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))

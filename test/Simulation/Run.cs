@@ -43,6 +43,9 @@ internal sealed record RunResult(
     /// <summary>Reads with a bound on staleness that readers served.</summary>
     public int ReadsAtReaders { get; init; }
 
+    /// <summary>Readers that became voters.</summary>
+    public int Promotions { get; init; }
+
     /// <summary>Expiries that feeds gave.</summary>
     public int Expiries { get; init; }
 
@@ -185,6 +188,7 @@ internal static class Run
             Expiries = feeds.Sum(feed => feed.Given.Count(change => change.IsExpiry)),
             RunWork = cluster.Machines.Aggregate(default(RunWork), (sum, node) => sum + (node.Runs?.Work ?? default)),
             FilesInUse = cluster.Machines.Sum(node => node.ForeignReader.Collisions),
+            Promotions = cluster.Checks.Promotions,
             ReadsAtReaders = bounded?.AtReaders ?? 0,
             RefusedForMemory = clients.Sum(client => client.RefusedForMemory),
         };

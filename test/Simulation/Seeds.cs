@@ -25,6 +25,8 @@ internal sealed class SeedsSummary
 
     public long Events { get; set; }
 
+    public long Promotions { get; set; }
+
     public long ReadsAtReaders { get; set; }
 
     public long RefusedForMemory { get; set; }
@@ -62,6 +64,7 @@ internal static class Seeds
                     summary.Epochs += result.Epochs;
                     summary.Splits += result.Splits;
                     summary.Moves += result.Moves;
+                    summary.Promotions += result.Promotions;
                     summary.ReadsAtReaders += result.ReadsAtReaders;
                     summary.RefusedForMemory += result.RefusedForMemory;
                     summary.Expiries += result.Expiries;

@@ -4,7 +4,7 @@ namespace GrainDb.Engine.Jobs;
 
 /// <summary>
 /// Work that outlives any one node. Its next steps follow from the catalog and from what nodes report, so after a
-/// crash any node can continue. To add a kind, implement this and list it in <c>JobParts</c>.
+/// crash any node can continue. To add a kind, implement this and list it in a part of <c>Node</c>.
 /// </summary>
 internal interface IJob
 {

@@ -58,6 +58,8 @@ public sealed partial class RangeLeader
     private readonly PlainWrites _writes;
     private readonly Func<RangeWrite, ValueTask<WriteResult>> _writeNow;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // A stop that waits goes on in the caller of SkipDrain, so that caller must not hold the gate.
     private readonly TaskCompletionSource _drainSkipped = new();
 
     /// <summary>Creates a leader that does not serve yet.</summary>

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
+using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Engine.Storage;
 

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

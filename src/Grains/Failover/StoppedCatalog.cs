@@ -5,7 +5,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 

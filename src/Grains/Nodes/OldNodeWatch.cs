@@ -5,7 +5,6 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Node;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -259,4 +259,11 @@ public sealed class NodeStorageTests : IDisposable
         var refused = Assert.Throws<NodeStartException>(() => StorageRig.Open(_directory, "node1", "node1", "node2"));
         Assert.Equal("node node1: 2 bootstrap nodes: must be an odd number, at most 7", refused.Message);
     }
+
+    [Fact]
+    public void Released_programs_find_the_exception_of_a_start_in_its_former_assembly() =>
+        Assert.Equal(
+            typeof(NodeStartException),
+            Type.GetType("GrainDb.Grains.Hosting.NodeStartException, GrainDb.Grains")
+        );
 }

@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
@@ -58,7 +59,9 @@ public sealed class BusyReplicaTests : IAsyncLifetime
 
             // It waits without blocking its thread.
             repeated = (
-                await Task.Run(() => calls.AppendAsync(busy.Id, HeartbeatOf(busy).Append))
+                await Task.Run(() =>
+                        _cluster.Service<ArrivingAppends>(0).AppendAsync(busy.Id, HeartbeatOf(busy).Append)
+                    )
                     .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
             ).AsTask();
             Assert.False(repeated.IsCompleted);

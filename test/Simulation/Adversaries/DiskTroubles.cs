@@ -84,6 +84,7 @@ internal sealed class DiskTroubles(SimulatedCluster cluster)
         node.KillAndRestart();
         node.Trace($"loses data: {trouble}");
         node.HadDamage = true;
+        node.Damaged.UnionWith(node.Program.Storage.Replicas.Values.Select(replica => replica.Id));
         var files = node
             .Disk.ListDirectories(node.RangesDirectory)
             .Select(name => Path.Combine(node.RangesDirectory, name))

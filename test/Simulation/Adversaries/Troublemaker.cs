@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -18,8 +19,11 @@ internal sealed class Troublemaker
         _random = _world.NewRandom("troubles");
         if (cluster.Profile.Troubles.Count > 0)
             Next();
-        if (cluster.Profile.HasRegions)
-            NextOfRegions();
+        if (!cluster.Profile.HasRegions)
+            return;
+        NextOfRegions();
+        for (var moves = 0; moves < 2; moves++)
+            _world.Schedule(Some(6000), owner: null, () => MoveHome(_random.Next(RegionLayout.Regions)));
     }
 
     private Director AnyDirector() =>
@@ -77,8 +81,27 @@ internal sealed class Troublemaker
             );
             if (_random.Next(2) == 0)
                 _world.Schedule(Some(500), owner: null, () => PowerOffIfUp(inside[_random.Next(inside.Count)]));
+
             NextOfRegions();
         });
+
+    /// <summary>Readers in the new home become voters, and voters in the old one become readers.</summary>
+    private void MoveHome(int region) =>
+        _cluster.Begin(AnyNode().Program, node =>
+            node.Catalog.UpdateAsync(
+                view =>
+                    [
+                        MetaChange.Put(
+                            view.FindKeyspace(DataKeyspace.Name)!.Keyspace with
+                            {
+                                Regions = RegionLayout.RulesOf(_cluster.Profile, region),
+                            },
+                            KeyspaceState.Active
+                        ),
+                    ],
+                CancellationToken.None
+            )
+        );
 
     private Trouble Draw()
     {

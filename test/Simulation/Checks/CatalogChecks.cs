@@ -16,6 +16,8 @@ namespace GrainDb.Simulation.Checks;
 /// </summary>
 internal sealed class CatalogChecks(SimulatedCluster cluster)
 {
+    private const int MaxComparedRanges = 32;
+
     private readonly Dictionary<Timestamp, int> _contents = [];
     private readonly Dictionary<Machine, CatalogSnapshot> _views = [];
     private readonly Dictionary<RangeId, string> _uses = [];
@@ -31,6 +33,9 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     /// <summary>Changes of a range's voters that the catalog has recorded.</summary>
     public int VoterChanges { get; private set; }
 
+    /// <summary>Readers that have become voters.</summary>
+    public int Promotions { get; private set; }
+
     /// <summary>Checks a node's view, and returns whether no node had its version before.</summary>
     public bool IsNew(Machine node, CatalogSnapshot view)
     {
@@ -43,10 +48,13 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
             return false;
         }
 
-        if (view.Version > Newest?.Version)
-            VoterChanges += view.Ranges.Count(range =>
-                Newest.FindRange(range.Id)?.Replicas.Except(range.Replicas).Any() == true
-            );
+        foreach (var range in view.Version > Newest?.Version ? view.Ranges : [])
+        {
+            var before = Newest!.FindRange(range.Id);
+            VoterChanges += before?.Replicas.Except(range.Replicas).Any() == true ? 1 : 0;
+            Promotions += before?.Readers?.Intersect(range.Replicas).Count() ?? 0;
+        }
+
         foreach (var range in view.Ranges)
             CheckUse(range);
         Newest = Newest?.Version > view.Version ? Newest : view;
@@ -79,7 +87,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
 
     public void OnLeading(RangeLeader leader) =>
         cluster.Expect(
-            _epochs.TryAdd((leader.Range, leader.Epoch), leader.Candidate) || HasServed(leader),
+            _epochs.TryAdd((leader.Range, leader.Epoch), leader.Candidate),
             $"two leaders of epoch {leader.Epoch}"
         );
 
@@ -102,7 +110,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     public void OnDeleting(NodeProcess node, string directory)
     {
         var range = new RangeId(long.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture));
-        if (node.Machine.HadDamage || node.Storage.FindReplica(range) is not { Id: var replica })
+        if (node.Storage.FindReplica(range) is not { Id: var replica } || node.Machine.Damaged.Contains(replica))
             return;
         NoteVoters(range);
         cluster.Expect(
@@ -112,14 +120,23 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     }
 
     /// <summary>Some nodes scan the catalog, and others follow its changes.</summary>
-    private static int ContentOf(CatalogSnapshot view) =>
-        HashCode.Combine(
-            view.Ranges.Aggregate(0, (sum, range) => sum ^ HashCode.Combine(range.Generation, range.Replicas[^1].Id)),
-            view.Moves.Count,
-            view.Splits.Count(),
-            view.KeyspaceRows.Count,
-            view.Nodes.Count
-        );
+    private static int ContentOf(CatalogSnapshot view)
+    {
+        var hash = new HashCode();
+        Add(view.Ranges.OrderBy(range => range.Id.Value).Take(MaxComparedRanges));
+        Add(view.Moves.OrderBy(move => move.Range.Value).Take(MaxComparedRanges));
+        Add(view.Splits.OrderBy(split => split.Range.Value));
+        Add(view.KeyspaceRows);
+        Add(view.Nodes);
+        Add(view.Operations);
+        return hash.ToHashCode();
+
+        void Add<T>(IEnumerable<T> rows)
+        {
+            foreach (var row in rows)
+                hash.AddBytes(MetaRows.Encode(row));
+        }
+    }
 
     private void CheckUse(RangeDescriptor range)
     {

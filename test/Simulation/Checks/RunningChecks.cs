@@ -154,6 +154,13 @@ internal sealed class RunningChecks(SimulatedCluster cluster, SimulatedRange ran
     {
         if (record.Type == RangeRecordType.Write && record.Timestamp <= closed)
             cluster.World.Fail($"{node.Name} applies a write of {record.Timestamp}, and had closed {closed}");
+        if (
+            record.Type == RangeRecordType.LeaderStart
+            && node.LeaderOf(range.Id) is { Replica: var own } leader
+            && leader.Epoch == record.Epoch
+            && !own.Configurations.At(record.Lsn).Contains(own.Options.Incarnation)
+        )
+            cluster.World.Fail($"{node.Name} wins an election with a replica that was replaced");
         var hash = new HashCode();
         hash.AddBytes(record.Payload.Span);
         var applied = new Applied(record.Epoch, record.Timestamp, record.Type, hash.ToHashCode(), node.Name);

@@ -57,7 +57,7 @@ internal sealed class DataKeyspace(SimulatedCluster cluster)
             {
                 ReplicationFactor = profile.Voters,
                 CreatedAt = node.Timestamps.Now(),
-                Regions = profile.HasRegions ? RegionLayout.RulesOf(profile) : null,
+                Regions = profile.HasRegions ? RegionLayout.RulesOf(profile, home: 0) : null,
             };
             var ranges = Enumerable.Range(0, profile.Ranges).Select(number => Plan(view, number));
             if (view.FindKeyspace(Name) is null)

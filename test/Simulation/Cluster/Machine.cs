@@ -73,6 +73,9 @@ internal sealed class Machine
     /// <summary>Whether files were changed or lost after their sync.</summary>
     public bool HadDamage { get; set; }
 
+    /// <summary>The replicas whose files are changed or lost for good.</summary>
+    public HashSet<Guid> Damaged { get; } = [];
+
     public static string NameOf(int place) => $"node{place + 1}";
 
     /// <summary>Null if the replica is not in memory.</summary>

@@ -17,12 +17,12 @@ internal static class RegionLayout
 
     public static string NameOf(int region) => $"region{region}";
 
-    /// <summary>The rules that agree with <see cref="VotersOf"/>. Each region without a voter gets a reader.</summary>
-    public static KeyspaceRegions RulesOf(Profile profile) =>
+    /// <summary>At home 0 they agree with <see cref="VotersOf"/>. Each region without a voter gets a reader.</summary>
+    public static KeyspaceRegions RulesOf(Profile profile, int home) =>
         new()
         {
-            Home = NameOf(0),
-            Readers = [NameOf(1), NameOf(2)],
+            Home = NameOf(home),
+            Readers = [NameOf((home + 1) % Regions), NameOf((home + 2) % Regions)],
             Rules = profile is { Voters: > 1, Ranges: > 2 }
                 ? [new($"{SimulatedRange.LetterOf(1)}", NameOf(0)) { Survive = Survival.Region }]
                 : [],

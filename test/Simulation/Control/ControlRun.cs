@@ -8,6 +8,9 @@ namespace GrainDb.Simulation.Control;
 /// <summary>The control plane from one seed: some scenarios of one kind, and then a quiet minute.</summary>
 internal static class ControlRun
 {
+    /// <summary>Seeds that differ by a multiple of this are of one kind.</summary>
+    public const int Kinds = 8;
+
     private const int MaxScenarios = 3;
 
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(60);
@@ -18,10 +21,13 @@ internal static class ControlRun
     private static readonly TimeSpan StraysGoWithin = TimeSpan.FromMinutes(11);
 
     /// <summary>Returns the first broken property; null if all hold.</summary>
-    public static string? One(int seed, Trace trace)
+    public static string? One(int seed, Trace trace) => One(seed, trace, only: null);
+
+    /// <summary>The same with only the scenario of that name, and no quiet minute. Other kinds of seeds do nothing.</summary>
+    public static string? One(int seed, Trace trace, string? only)
     {
         var world = new World(seed, trace);
-        var kind = seed & 7;
+        var kind = seed % Kinds;
         using var cluster = new SimulatedCluster(
             world,
             Profile.WithUsualTimes(kind < 2 ? 3 : 5) with
@@ -38,12 +44,17 @@ internal static class ControlRun
                 < 7 => new JobScenarios(cluster).Prepare(),
                 _ => [new FailoverScenario(cluster).Run],
             };
-        for (var count = Math.Min(MaxScenarios, scenarios.Length); count > 0 && !cluster.HasFailed; count--)
+        var count = Math.Min(MaxScenarios, scenarios.Length);
+        scenarios = Array.FindAll(scenarios, scenario => scenario.Method.Name == (only ?? scenario.Method.Name));
+        for (; count > 0 && scenarios is not [] && !cluster.HasFailed; count--)
         {
             var scenario = cluster.Any(scenarios);
             trace.Write(world, null, $"scenario {scenario.Method.Name}");
             scenario();
         }
+
+        if (only is not null)
+            return world.Failures.FirstOrDefault();
 
         cluster.Until(
             () =>

@@ -47,13 +47,20 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
             return;
         if (process.World.Trace.IsOn)
             machine.Trace($"[{eventId.Id}] {formatter(state, exception)} {exception?.Message}");
-        var isUnexplained = eventId.Id switch
+        var isExplained = eventId.Id switch
         {
-            BrokenReplica => !machine.HadDiskError && !machine.HadDamage,
-            DamagedRun => !machine.HadDamage,
-            _ => exception is not null && !IsExpected(exception),
+            BrokenReplica or DamagedRun => IsExplained(formatter(state, exception)),
+            _ => exception is null || (IsExpected(exception) && IsExplained(exception.Message)),
         };
-        if (isUnexplained)
+        if (!isExplained)
             process.World.Fail($"{machine.Name}: {formatter(state, exception)} {exception}");
     }
+
+    /// <summary>A host gives the reason of a broken replica only as text.</summary>
+    private bool IsExplained(string reason) =>
+        (machine.HadDamage && Names(reason, "corruption in", "damaged runs"))
+        || (machine.HadDiskError && Names(reason, "simulated", "disk full"));
+
+    private static bool Names(string reason, params string[] causes) =>
+        Array.Exists(causes, cause => reason.Contains(cause, StringComparison.Ordinal));
 }

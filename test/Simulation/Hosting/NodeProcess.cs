@@ -4,7 +4,7 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wiring;
-using GrainDb.Grains.Node;
+using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;

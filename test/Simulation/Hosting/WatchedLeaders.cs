@@ -48,7 +48,11 @@ internal sealed class WatchedLeaders(SimulatedCluster cluster, NodeProcess node,
         if (host.FindContender(range) is not { IsStopped: false })
             cluster.Campaigns.Add((range, node.Name, reason));
         var failure = await host.LeadAsync(descriptor, partitioning, reason);
-        if (host.FindLeader(range) is { } leader)
+        cluster.Expect(
+            failure?.Code != ErrorCode.Corruption || node.Machine.HadDamage || !node.Process.IsAlive,
+            $"{node.Name} cannot lead, though its files are sound: {failure?.Detail}"
+        );
+        if (host.FindLeader(range) is { } leader && !cluster.Checks.HasServed(leader))
             cluster.Checks.OnLeading(leader);
         return failure;
     }

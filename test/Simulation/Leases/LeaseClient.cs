@@ -33,7 +33,10 @@ internal sealed class LeaseClient(SimulatedCluster cluster, ClientProcess proces
                 await node.Requests.Keys.ScanAsync(Keyspace.Name, all, default, Timeout, None)
                 is not { Failure: null, Items: [] }
             )
+            {
+                await Task.Delay(Timeout, node.Time);
                 throw new TimeoutException("a key is left");
+            }
         });
 
     public void Start() =>

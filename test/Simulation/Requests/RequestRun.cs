@@ -12,13 +12,19 @@ namespace GrainDb.Simulation.Requests;
 /// </summary>
 internal static class RequestRun
 {
+    /// <summary>Seeds that differ by a multiple of this are of one kind.</summary>
+    public const int Kinds = 8;
+
     private const int Clients = 4;
 
     /// <summary>Returns the first broken property; null if all hold.</summary>
-    public static string? One(int seed, Trace trace)
+    public static string? One(int seed, Trace trace) => One(seed, trace, hasClients: true);
+
+    /// <summary>Without clients, a run has only the scenario of its kind.</summary>
+    public static string? One(int seed, Trace trace, bool hasClients)
     {
         var world = new World(seed, trace);
-        var kind = seed & 7;
+        var kind = seed % Kinds;
         using var cluster = new SimulatedCluster(world, Draw(kind, world.NewRandom("profile")));
         cluster.Data.Keys.UnionWith(RequestHistory.Keys);
         cluster.Create(RequestHistory.Keyspace, LeaseClient.Keyspace, SystemKeyspaces.LeasesKeyspace(region: null));
@@ -34,21 +40,9 @@ internal static class RequestRun
         else if (kind == 6)
             scenarios.JumpClocksAfterLostAnswer();
 
-        var clients = Enumerable
-            .Range(1, Clients)
-            .Select(number => new RequestClient(new(cluster, $"client{number}"), history))
-            .ToList();
-        clients.ForEach(client => client.Start());
         feed.Start();
-        new LeaseClient(cluster, new(cluster, "holder")).Start();
-        new RequestTroubles(cluster).Run();
-        clients.ForEach(client => client.Stop());
-        cluster.Expect(
-            cluster.Until(() => clients.TrueForAll(client => client.HasEnded), SimulatedCluster.EndsWithin),
-            "a client's request does not end"
-        );
-        cluster.AwaitJobs();
-        LeaseClient.ExpectNoKeys(cluster);
+        if (hasClients)
+            Work(cluster, history);
         new RequestJudge(cluster, history, feed).Judge(before: kind == 7 ? scenarios.AskAfterDeadlines : null);
         return world.Failures.FirstOrDefault();
     }
@@ -61,4 +55,23 @@ internal static class RequestRun
             IsWindows = kind < 5 && random.Next(4) == 0,
             CrashPerFileOperation = kind < 5 && random.Next(3) == 0 ? 0.001 : 0,
         };
+
+    private static void Work(SimulatedCluster cluster, RequestHistory history)
+    {
+        var clients = Enumerable
+            .Range(1, Clients)
+            .Select(number => new RequestClient(new(cluster, $"client{number}"), history))
+            .ToList();
+        clients.ForEach(client => client.Start());
+
+        new LeaseClient(cluster, new(cluster, "holder")).Start();
+        new RequestTroubles(cluster).Run();
+        clients.ForEach(client => client.Stop());
+        cluster.Expect(
+            cluster.Until(() => clients.TrueForAll(client => client.HasEnded), SimulatedCluster.EndsWithin),
+            "a client's request does not end"
+        );
+        cluster.AwaitJobs();
+        LeaseClient.ExpectNoKeys(cluster);
+    }
 }

@@ -23,4 +23,7 @@ internal sealed record FinishedTransaction(
 
     /// <summary>What it was told if its commit met a conflict; otherwise null.</summary>
     public string? Conflict { get; init; }
+
+    /// <summary>Whether a search has told the commit, which may be that of an attempt with the same stamp.</summary>
+    public bool MayBeRepeated { get; init; }
 }

@@ -119,7 +119,8 @@ internal sealed class TransactionJudge(SimulatedCluster cluster, Func<SimulatedR
         var commit = made.Count == 0 ? Timestamp.Zero : made[0].Version;
         var told = finished.Transaction.Outcome switch
         {
-            OperationOutcome.Ok when finished.IsRepeated => made.Count == 0
+            OperationOutcome.Ok when finished.IsRepeated || (finished.MayBeRepeated && made.Count == 0) => made.Count
+                == 0
                 && finished.Written.All(key =>
                     Chain(key).Any(version => version.Version == finished.Transaction.CommitTimestamp)
                 ),

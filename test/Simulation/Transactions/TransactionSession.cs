@@ -33,6 +33,7 @@ internal sealed class TransactionSession
     private Timestamp _readTimestamp;
     private bool _isRepeated;
     private bool _hasStamp;
+    private bool _mayBeRepeated;
     private string? _conflict;
 
     private TransactionSession(
@@ -213,11 +214,15 @@ internal sealed class TransactionSession
             (await there.Requests.Search.FindAsync(Id, apiKeyId: null, CommitTimeout, CancellationToken.None))!
         );
 
-        // A view does not tell whether the commit was that of an earlier attempt with the same stamp.
-        if (found is { Status: TransactionStatus.Committed } && !_hasStamp)
+        if (found is { Status: TransactionStatus.Committed })
+        {
+            _mayBeRepeated = _hasStamp;
             End(OperationOutcome.Ok, found.CommitTimestamp);
+        }
         else if (found is { Status: TransactionStatus.Aborted })
+        {
             End(OperationOutcome.NotApplied);
+        }
     }
 
     /// <summary>Has it given up, where nobody said what became of it.</summary>
@@ -231,6 +236,8 @@ internal sealed class TransactionSession
         ));
         if (answer is { Result: null })
             End(OperationOutcome.NotApplied);
+        else if (answer is { Result: Failure { Outcome: not Interfaces.Errors.Outcome.Unknown, Retryable: false } })
+            await AskAsync(node);
     }
 
     /// <summary>The end of the client's interest in it.</summary>
@@ -241,6 +248,7 @@ internal sealed class TransactionSession
         return new FinishedTransaction(Id, _transaction, _writes.Keys, _seen, _readTimestamp)
         {
             IsRepeated = _isRepeated,
+            MayBeRepeated = _mayBeRepeated,
             Conflict = _conflict,
         };
     }
