@@ -67,9 +67,17 @@ public sealed partial class RangeLeader
     /// <summary>Whether another replica has said that its node's memory is full.</summary>
     public bool IsMemoryFull(Guid replica) => _leadership.Log?.IsMemoryFull(replica) ?? false;
 
-    /// <summary>Returns a voter that has everything and has free disk space; null if there is none.</summary>
+    /// <summary>
+    /// Returns a voter that has everything, has free disk space and still answers; null if there is none. Of several,
+    /// it is the one that answered last: a dead follower of an idle range looks caught up until a call to it times out.
+    /// </summary>
     public ReplicaDescriptor? FindCaughtUp() =>
-        Configuration.Members.FirstOrDefault(member => member.Id != _acceptor.Id && IsCaughtUp(member.Id));
+        _leadership.Log is { } log
+            ? Configuration
+                .Members.Where(member => member.Id != _acceptor.Id && log.IsCaughtUp(member.Id))
+                .Where(member => _options.Time.GetElapsedTime(log.HeardAt(member.Id)) < _acceptor.Options.LeaseDuration)
+                .MaxBy(member => log.HeardAt(member.Id))
+            : null;
 
     /// <summary>
     /// Becomes the leader: a quorum promises a higher epoch, the most complete log is adopted, and the epoch's first

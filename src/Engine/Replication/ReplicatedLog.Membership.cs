@@ -85,6 +85,13 @@ internal sealed partial class ReplicatedLog
         }
     }
 
+    /// <summary>When a replica last answered, as a timestamp of the time provider; zero for never.</summary>
+    internal long HeardAt(Guid replica)
+    {
+        lock (_gate)
+            return _peers.GetValueOrDefault(replica)?.HeardAt ?? 0;
+    }
+
     /// <summary>Whether a replica has or is getting everything, and its disk has room.</summary>
     public bool IsCaughtUp(Guid replica)
     {
