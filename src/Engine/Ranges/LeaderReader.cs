@@ -306,52 +306,23 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     public async ValueTask<Failure?> RefreshAsync(RangeRefresh request)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var deadline = leadership.IntentDeadline();
-        for (var fetched = new FetchedAnswers(); ; )
-        {
-            try
-            {
-                return await RefreshAsync(request, deadline, fetched);
-            }
-            catch (FetchNeededException needed)
-            {
-                var reads = TransactionConflicts.Queries(request.Keys, request.Intervals, request.After, request.UpTo);
-                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is { } unread)
-                    return unread;
-            }
-        }
+        var failure = await leadership.ReadAsync(
+            deadline => TryRefresh(request, deadline),
+            () => TransactionConflicts.Queries(request.Keys, request.Intervals, request.After, request.UpTo)
+        );
+        return failure ?? await leadership.ConfirmReadAsync(request.UpTo);
     }
 
-    private async ValueTask<Failure?> RefreshAsync(RangeRefresh request, long deadline, FetchedAnswers fetched)
+    private Attempted<Failure?> TryRefresh(RangeRefresh request, long deadline)
     {
-        while (true)
-        {
-            Task ready;
-            Failure? changed = null;
-            bool isReady;
-            lock (_replica.Gate)
-            {
-                leadership.Requests.Count();
-                if ((TryChooseSnapshot(request.UpTo, out _, out ready) ?? Check(request)) is { } refused)
-                    return refused;
-                if (
-                    ready.IsCompleted
-                    && FindIntent(request) is { } writer
-                    && unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay
-                )
-                    return inTheWay;
-                isReady = ready.IsCompleted; // read it only once: it may become true without any check of the request
-                if (isReady)
-                {
-                    using (_replica.Store.Using(fetched))
-                        changed = FindChanged(request);
-                }
-            }
-
-            if (isReady)
-                return changed ?? await leadership.ConfirmReadAsync(request.UpTo);
-            await ready;
-        }
+        leadership.Requests.Count();
+        if ((TryChooseSnapshot(request.UpTo, out _, out var ready) ?? Check(request)) is { } refused)
+            return refused;
+        if (!ready.IsCompleted)
+            return Attempted<Failure?>.After(ready);
+        if (FindIntent(request) is { } writer)
+            return unfinished.WaitFor<Failure?>(writer, deadline);
+        return FindChanged(request);
     }
 
     /// <summary>

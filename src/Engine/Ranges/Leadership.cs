@@ -220,14 +220,36 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// Runs with the gate while the leader serves. Gets the request's <see cref="IntentDeadline"/>.
     /// </param>
     /// <param name="reads">What the attempt will probably read, so that one fetch gets it all.</param>
-    public async ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt, Func<IEnumerable<LayerQuery>>? reads = null)
+    public ValueTask<T> RunAsync<T>(Func<long, Attempted<T>> attempt, Func<IEnumerable<LayerQuery>>? reads = null)
+        where T : IFailable<T>? => RepeatAsync(attempt, reads, ifRefused: null, proposes: true);
+
+    /// <summary>
+    /// The same for an attempt that proposes nothing, and so needs no confirmation before. Gets have a loop of their
+    /// own, without a closure and an exception.
+    /// </summary>
+    /// <param name="attempt">As for <see cref="RunAsync"/>.</param>
+    /// <param name="reads">As for <see cref="RunAsync"/>.</param>
+    /// <param name="ifRefused">The answer of a leader that does not serve; by default its refusal.</param>
+    public ValueTask<T> ReadAsync<T>(
+        Func<long, Attempted<T>> attempt,
+        Func<IEnumerable<LayerQuery>>? reads = null,
+        Func<T>? ifRefused = null
+    )
+        where T : IFailable<T>? => RepeatAsync(attempt, reads, ifRefused, proposes: false);
+
+    private async ValueTask<T> RepeatAsync<T>(
+        Func<long, Attempted<T>> attempt,
+        Func<IEnumerable<LayerQuery>>? reads,
+        Func<T>? ifRefused,
+        bool proposes
+    )
         where T : IFailable<T>?
     {
         var deadline = IntentDeadline();
         FetchedAnswers? fetched = null;
         while (true)
         {
-            if (Log is not { } log || (!log.HasLease && !await log.ConfirmAsync()))
+            if (proposes && (Log is not { } log || (!log.HasLease && !await log.ConfirmAsync())))
                 return T.Failed(NoQuorum());
             Attempted<T> attempted = default;
             LayerQuery[]? missing = null;
@@ -236,7 +258,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
                 try
                 {
                     if (Refusal is { } refusal)
-                        return T.Failed(refusal);
+                        return ifRefused is null ? T.Failed(refusal) : ifRefused();
                     using (Replica.Store.Using(fetched))
                         attempted = attempt(deadline);
                 }
@@ -244,7 +266,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
                 {
                     missing = needed.Queries;
                 }
-                catch (OutOfMemoryException)
+                catch (OutOfMemoryException) when (proposes)
                 {
                     Replica.DropState(); // the attempt may have proposed a record without noting its locks
                     throw;

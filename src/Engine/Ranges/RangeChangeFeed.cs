@@ -1,6 +1,5 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
-using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -76,25 +75,22 @@ public sealed class RangeChangeFeed
         var after = request.After;
         var mayWait = wait > TimeSpan.Zero;
         var hasFilled = false;
-        FetchedAnswers? fetched = null;
         lock (_replica.Gate)
             _leadership.Requests.Count();
         while (true)
         {
-            ChangeSelection selection;
-            bool isRemembered;
-            var fills = false;
-            LayerQuery[]? missing = null;
+            ChangeSelection selection = null!;
+            var (isRemembered, fills) = (false, false);
             ChangeWatchers.Watcher? watcher = null;
-            lock (_replica.Gate)
+            Failure? Select()
             {
                 if (Check(request, after) is { } refused)
-                    return RangeChangesResult.Failed(refused);
+                    return refused;
                 _askedAt = _time.GetTimestamp();
                 _replica.Store.Table.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
-                if (isRemembered && !TryAddExpiries(interval, selection, fetched, out missing) && missing is null)
+                if (isRemembered && !interval.TryAddExpiries(_replica.Store, selection))
                 {
                     (selection, isRemembered) = (interval.Select(after, Resolved()), false);
                     fills =
@@ -102,23 +98,16 @@ public sealed class RangeChangeFeed
                         && _replica.Store.Table.RememberExpiries(selection, _replica.Options.Capacity.RecentChanges);
                 }
 
+                if (!mayWait || fills || (isRemembered && HasResult(selection, request)))
+                    return null;
+
                 // Begin to watch before leaving the gate, so that versions applied from now on are noticed.
-                if (mayWait && !fills && missing is null && !(isRemembered && HasResult(selection, request)))
-                {
-                    watcher = new(interval, selection.UpTo, request.AtLeast, until);
-                    if (!_watchers.TryAdd(watcher))
-                        return RangeChangesResult.Failed(TooManyWatchers());
-                }
+                watcher = new(interval, selection.UpTo, request.AtLeast, until);
+                return _watchers.TryAdd(watcher) ? null : TooManyWatchers();
             }
 
-            if (missing is not null)
-            {
-                if (await _replica.FetchAsync(fetched ??= new(), missing) is { } unread)
-                    return RangeChangesResult.Failed(unread);
-                continue;
-            }
-
-            fetched = null;
+            if (await _leadership.ReadAsync<Failure?>(_ => Select()) is { } unselected)
+                return RangeChangesResult.Failed(unselected);
             hasFilled = fills;
             if (fills)
             {
@@ -252,27 +241,6 @@ public sealed class RangeChangeFeed
             && !TransactionFaults.FeedPastIntent
             ? prepared.Previous
             : resolved;
-    }
-
-    /// <summary>Requires the gate.</summary>
-    private bool TryAddExpiries(
-        ChangeInterval interval,
-        ChangeSelection into,
-        FetchedAnswers? fetched,
-        out LayerQuery[]? missing
-    )
-    {
-        missing = null;
-        try
-        {
-            using (_replica.Store.Using(fetched))
-                return interval.TryAddExpiries(_replica.Store, into);
-        }
-        catch (FetchNeededException needed)
-        {
-            missing = needed.Queries;
-            return false;
-        }
     }
 
     /// <summary>All requests that need the next expiries share this walk, so none depends on another.</summary>

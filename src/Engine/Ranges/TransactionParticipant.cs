@@ -1,5 +1,4 @@
 using GrainDb.Engine.Records;
-using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -444,29 +443,19 @@ internal sealed class TransactionParticipant(
             CommitTimestamp = done.Version,
             Transaction = request.Transaction,
         };
-        for (var fetched = new FetchedAnswers(); ; )
-        {
-            try
-            {
-                lock (_replica.Gate)
-                {
-                    if (leadership.Refusal is not null)
-                        return bare;
-                    using (_replica.Store.Using(fetched))
-                        return _evaluation.Recall(request, _replica.Store, done.Version) ?? bare;
-                }
-            }
-            catch (FetchNeededException needed)
-            {
-                var reads = _evaluation
+        var recalled = await leadership.ReadAsync<TransactResult>(
+            _ => _evaluation.Recall(request, _replica.Store, done.Version) ?? bare,
+            () =>
+                _evaluation
                     .Queries(request.Request, _replica.Clock.Last)
-                    .Select(read => read with { UpTo = done.Version.Previous });
-                if (await _replica.FetchAsync(fetched, needed.Queries.Concat(reads)) is { } unread)
-                    return TransactResult.Failed(
-                        WithTransaction(Failure.Unknown(ErrorCode.OutcomeUnknown, unread.Detail), request.Transaction)
-                    );
-            }
-        }
+                    .Select(read => read with { UpTo = done.Version.Previous }),
+            ifRefused: () => bare
+        );
+        return recalled.Failure is { } unread
+            ? TransactResult.Failed(
+                WithTransaction(Failure.Unknown(ErrorCode.OutcomeUnknown, unread.Detail), request.Transaction)
+            )
+            : recalled;
     }
 
     /// <summary>

@@ -119,7 +119,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
 
     /// <summary>Returns an attempt that waits for the decision on a prepared transaction. Requires the gate.</summary>
     public Attempted<T> WaitFor<T>(PreparedTransaction transaction, long deadline)
-        where T : IFailable<T> =>
+        where T : IFailable<T>? =>
         BeginWait(transaction, deadline, out var resolved) is { } refusal
             ? T.Failed(refusal)
             : Attempted<T>.After(resolved);
