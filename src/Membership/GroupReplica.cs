@@ -20,7 +20,7 @@ internal sealed class GroupReplica(
     ClusterDirectory directory,
     AddressBook addresses,
     IReplicaTransport transport,
-    TimeSpan patience,
+    TimeSpan deadAfter,
     TimeProvider time,
     ILogger logger
 ) : IAsyncDisposable
@@ -61,7 +61,7 @@ internal sealed class GroupReplica(
         {
             _leader?.Dispose();
             _leader = value.Leader is { } leading
-                ? new GroupLeader(leading, node, directory, addresses, patience, time, logger)
+                ? new GroupLeader(leading, node, directory, addresses, deadAfter, time, logger)
                 : null;
         }
 

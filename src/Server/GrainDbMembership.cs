@@ -87,7 +87,7 @@ public static class GrainDbMembership
         var address = services.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint.Address;
         host ??= new OwnHost(address.ToString(), address);
         var probes = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value;
-        var patience = probes.MaxProbeTimeout * probes.NumMissedProbesLimit;
+        var deadAfter = probes.MaxProbeTimeout * probes.NumMissedProbesLimit;
         return new(
             new MemberOptions(node.Name, Path.GetDirectoryName(node.DataDirectory)!, host, Names)
             {
@@ -95,7 +95,7 @@ public static class GrainDbMembership
                 Join = options.Join,
                 TokenFile = string.IsNullOrEmpty(options.TokenFile) ? null : Path.GetFullPath(options.TokenFile),
                 CertificateHosts = [.. new[] { host.Name, host.Address.ToString() }.Distinct()],
-                Patience = patience > MemberOptions.LeastPatience ? patience : MemberOptions.LeastPatience,
+                DeadAfter = deadAfter > MemberOptions.LeastDeadAfter ? deadAfter : MemberOptions.LeastDeadAfter,
             },
             node,
             services

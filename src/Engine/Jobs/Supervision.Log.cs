@@ -6,8 +6,13 @@ namespace GrainDb.Engine.Jobs;
 /// <summary>Log messages of supervisors and changes of voters. They share the ids 1300–1399 with replicas.</summary>
 internal static partial class SupervisionLog
 {
-    [LoggerMessage(1305, LogLevel.Information, "range {Range}: leader is silent; starting an election")]
-    public static partial void Standing(ILogger logger, RangeId range);
+    [LoggerMessage(
+        1305,
+        LogLevel.Information,
+        "range {Range}: leader is silent; starting an election",
+        EventName = "Standing"
+    )]
+    public static partial void StartingElection(ILogger logger, RangeId range);
 
     [LoggerMessage(1306, LogLevel.Warning, "range {Range}: replica {Old} is lost; replacing it by {New}")]
     public static partial void Replacing(ILogger logger, RangeId range, string old, string @new);

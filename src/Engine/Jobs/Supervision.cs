@@ -114,7 +114,7 @@ internal sealed class Supervision(
         if (campaign.Reason == ElectionReason.AlwaysLed)
             _coldCampaigns++;
         else if (!campaign.IsRepeated)
-            SupervisionLog.Standing(logger, range);
+            SupervisionLog.StartingElection(logger, range);
         var isElected = await nodes.AskToCampaignAsync(nodes.Self, range, campaign.Reason);
         // This range must not wait for the turns of later voters. A demand tries one node after the other.
         if (!isElected && campaign.Reason == ElectionReason.AlwaysLed)

@@ -24,7 +24,7 @@ internal sealed class GroupLeader(
     string node,
     ClusterDirectory directory,
     AddressBook addresses,
-    TimeSpan patience,
+    TimeSpan deadAfter,
     TimeProvider time,
     ILogger logger
 ) : IDisposable
@@ -41,7 +41,7 @@ internal sealed class GroupLeader(
 
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Lock _gate = new(); // guards the members' liveness and the two fields after it
-    private readonly MemberLiveness _liveness = new() { DeadAfter = patience };
+    private readonly MemberLiveness _liveness = new() { DeadAfter = deadAfter };
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (string Silo, long Since)? _writer;
     private volatile ClusterRecord? _record;

@@ -26,7 +26,7 @@ internal sealed class MemberLiveness
     public static readonly TimeSpan ProbeWindow = TimeSpan.FromSeconds(3);
 
     /// <summary>The leader itself declares a silo dead that is silent for so long, as Orleans' probes would.</summary>
-    public TimeSpan DeadAfter { get; init; } = MemberOptions.LeastPatience;
+    public TimeSpan DeadAfter { get; init; } = MemberOptions.LeastDeadAfter;
 
     /// <summary>
     /// Votes that keep coming for so long count although the silo is heard: its cluster port works, but its silo port
@@ -224,7 +224,7 @@ internal sealed class MemberLiveness
 
     private bool IsPersistentVote(string silo)
     {
-        var gap = PersistentVotes / 3 * (DeadAfter / MemberOptions.LeastPatience); // slower probes vote more rarely
+        var gap = PersistentVotes / 3 * (DeadAfter / MemberOptions.LeastDeadAfter); // slower probes vote more rarely
         var first = _votes.TryGetValue(silo, out var votes) && _now - votes.Last < gap ? votes.First : _now;
         _votes[silo] = (first, _now);
         return _now - first >= PersistentVotes && _now - first >= DeadAfter;

@@ -15,8 +15,8 @@ internal sealed record MemberOptions(string Name, string DataDirectory, OwnHost 
 
     public const string DefaultRegion = "local";
 
-    /// <summary>What the probes of the program take to declare a silo dead, and the least patience.</summary>
-    public static readonly TimeSpan LeastPatience = TimeSpan.FromSeconds(4.5);
+    /// <summary>What the probes of the program take to declare a silo dead, and the least time for that.</summary>
+    public static readonly TimeSpan LeastDeadAfter = TimeSpan.FromSeconds(4.5);
 
     /// <summary>Zero for any free one.</summary>
     public required int ClusterPort { get; init; }
@@ -35,7 +35,7 @@ internal sealed record MemberOptions(string Name, string DataDirectory, OwnHost 
     public bool IsWitness { get; init; }
 
     /// <summary>While this node leads the group, it declares a silo dead that is silent for so long.</summary>
-    public TimeSpan Patience { get; init; } = LeastPatience;
+    public TimeSpan DeadAfter { get; init; } = LeastDeadAfter;
 
     public string Region => GivenRegion ?? DefaultRegion;
 
