@@ -238,7 +238,7 @@ public sealed class AnchorTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public void A_closed_range_finds_a_commit_that_it_no_longer_remembers_in_its_versions()
     {
         var first = _rig.NewId();

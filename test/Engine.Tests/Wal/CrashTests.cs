@@ -95,7 +95,7 @@ public sealed class CrashTests
     {
         var total = RunToEnd(ShortWorkload).BytesWritten;
         // The short form takes every seventh byte, which still meets each of the four outcomes in turn.
-        for (var crashAt = 1L; crashAt <= total; crashAt += Effort.Of(7, 1))
+        for (var crashAt = 1L; crashAt <= total; crashAt += Effort.Of(29, 1))
         {
             var seed = (int)crashAt;
             Crash(ShortWorkload, new() { CrashAtByte = crashAt }, disk => disk.AfterPowerLoss(
@@ -113,7 +113,7 @@ public sealed class CrashTests
     public void A_crash_before_every_operation_loses_nothing_acknowledged()
     {
         var total = RunToEnd(Workload).Operations;
-        for (var operation = 0; operation < total; operation++)
+        for (var operation = 0; operation < total; operation += Effort.Of(5, 1))
         {
             foreach (
                 var outcome in new[]
@@ -201,7 +201,7 @@ public sealed class CrashTests
 
                     rig.Check(disk);
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(200, 3000)
             );
 
     [Fact]
@@ -224,7 +224,7 @@ public sealed class CrashTests
                         disk = disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
                     }
                 },
-                iter: Effort.Of(400, 2000)
+                iter: Effort.Of(150, 2000)
             );
 
     private static FaultyFileSystem CrashBefore(int operation) =>

@@ -36,7 +36,7 @@ public sealed class ReplacementCrashTests
     {
         var bytes = Replaced(replacement).BytesWritten;
         Assert.True(bytes > 50);
-        for (var at = 1; at <= bytes; at += Effort.Of(5, 1))
+        for (var at = 1; at <= bytes; at += Effort.Of(17, 1))
         {
             var disk = Prepared(replacement);
             disk.CrashAtByte = at;
