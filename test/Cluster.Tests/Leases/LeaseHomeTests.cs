@@ -1,7 +1,7 @@
 using System.Text;
-using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Tests.Planning;
 using GrainDb.Grains.Leases;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;

@@ -1,4 +1,4 @@
-using GrainDb.Cluster.Tests.Regions;
+using GrainDb.Engine.Tests.Planning;
 using GrainDb.Grains.Nodes;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Tests.Planning;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Eventual;
 using GrainDb.Interfaces.Keyspaces;

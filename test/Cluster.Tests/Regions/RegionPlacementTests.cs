@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Tests.Planning;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keyspaces;

@@ -5,8 +5,9 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class PlacementPlannerTests
 {

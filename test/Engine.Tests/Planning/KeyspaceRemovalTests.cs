@@ -1,11 +1,11 @@
 using System.Text;
-using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Meta;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class KeyspaceRemovalTests
 {

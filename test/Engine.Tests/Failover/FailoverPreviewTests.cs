@@ -1,7 +1,8 @@
 using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Interfaces.Regions;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Regions;
+namespace GrainDb.Engine.Tests.Failover;
 
 public sealed class FailoverPreviewTests
 {

@@ -6,8 +6,9 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>An operation that moves more ranges than can be written at once, while balancing is off.</summary>
 public sealed class LargeOperationsTests

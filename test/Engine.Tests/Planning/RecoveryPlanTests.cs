@@ -1,4 +1,3 @@
-using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -7,8 +6,9 @@ using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Recovery;
+namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>Which ranges a recovery takes, and which transactions it calls torn.</summary>
 public sealed class RecoveryPlanTests

@@ -7,8 +7,9 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>The steps of one partition on node1, node2 and node3, of a cluster of five nodes.</summary>
 public sealed class PartitionMovesTests

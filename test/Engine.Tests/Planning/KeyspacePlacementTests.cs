@@ -2,8 +2,9 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Meta;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class KeyspacePlacementTests
 {

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Engine.Catalog;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Meta;
+namespace GrainDb.Engine.Tests.Catalog;
 
 /// <summary>
 /// The catalog stores its rows as JSON, so the names of their members and enum values are a format. A rename would

@@ -1,4 +1,3 @@
-using GrainDb.Cluster.Tests.Regions;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Planning;
@@ -8,8 +7,9 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Recovery;
+namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>Which eventual partitions a recovery takes. Each word is the state of one node's replica.</summary>
 public sealed class StrandedPartitionsTests

@@ -6,12 +6,13 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Ring;
 
-namespace GrainDb.Cluster.Tests.Regions;
+namespace GrainDb.Engine.Tests.Planning;
 
 /// <summary>The rows of a catalog without a cluster. Ranges arrive at once where a plan sends them.</summary>
 internal sealed class RegionCatalog
 {
     private readonly Dictionary<string, byte[]> _rows = new(StringComparer.Ordinal);
+    private CatalogSnapshot? _snapshot;
 
     /// <summary>
     /// A database that was created in the first of these regions. Their nodes are named eu1, eu2 and so on.
@@ -51,7 +52,7 @@ internal sealed class RegionCatalog
     }
 
     public CatalogSnapshot Snapshot =>
-        CatalogSnapshot.FromRows(
+        _snapshot ??= CatalogSnapshot.FromRows(
             _rows
                 .OrderBy(row => row.Key, StringComparer.Ordinal)
                 .Select(row => new ScanItem(MetaRows.Bytes(row.Key), new Timestamp(1), MetaRows.ContentType, row.Value))
@@ -93,7 +94,7 @@ internal sealed class RegionCatalog
     public void Create(KeyspaceDescriptor keyspace)
     {
         var snapshot = Snapshot;
-        Assert.Null(RegionRules.Check(keyspace) ?? RegionRules.CheckIn(snapshot, keyspace));
+        Xunit.Assert.Null(RegionRules.Check(keyspace) ?? RegionRules.CheckIn(snapshot, keyspace));
         var region = RegionRules.RegionForNew(snapshot, keyspace.Name, snapshot.Regions[^1]);
         if (keyspace.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor)
         {
@@ -139,7 +140,7 @@ internal sealed class RegionCatalog
         var plan = PlacementPlanner.Plan(snapshot, snapshot.Nodes, spreads: true, _ => default);
         Set(plan.Raised);
         Arrive(plan.Ranges);
-        Assert.Empty(PlacementPlanner.PlanRules(Snapshot, _ => default));
+        Xunit.Assert.Empty(PlacementPlanner.PlanRules(Snapshot, _ => default));
     }
 
     /// <summary>Does what the balancer does after a change of rules. Once must be enough.</summary>
@@ -147,7 +148,7 @@ internal sealed class RegionCatalog
     {
         Set(SystemRegions.FindChanges(Snapshot, RegionRings.Of(Snapshot), areLinked: true));
         Arrive(PlacementPlanner.PlanRules(Snapshot, _ => default));
-        Assert.Empty(PlacementPlanner.PlanRules(Snapshot, _ => default));
+        Xunit.Assert.Empty(PlacementPlanner.PlanRules(Snapshot, _ => default));
     }
 
     /// <summary>For each range of a keyspace, the regions of its replicas in their order.</summary>
@@ -169,6 +170,7 @@ internal sealed class RegionCatalog
 
     public void Write(params MetaChange[] changes)
     {
+        _snapshot = null;
         foreach (var change in changes)
         {
             if (change.Row is { } row)

@@ -4,8 +4,9 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ring;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class NodesThatLeaveTests
 {
