@@ -22,6 +22,9 @@ internal sealed record ClusterPlan
     /// </summary>
     public bool IsTemporary { get; init; }
 
+    /// <summary>False if nothing needs to reach the disk although the directory outlives the cluster.</summary>
+    public bool Syncs { get; init; } = true;
+
     public StorageOptions Storage { get; init; } = new();
 
     public Network Network { get; init; } = new();

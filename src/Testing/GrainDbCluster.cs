@@ -31,6 +31,12 @@ public sealed class GrainDbCluster : IAsyncDisposable
     private const int LinesOfEach = 40;
 
     /// <summary>
+    /// Orleans' default is a million. Each change of the membership and each full garbage collection walks through all
+    /// buckets, and Orleans forces several collections for each new silo.
+    /// </summary>
+    private const int DirectoryCacheSize = 20_000;
+
+    /// <summary>
     /// Between two looks at something that has no event to wait for: the nodes need the processors meanwhile.
     /// </summary>
     private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(10);
@@ -515,12 +521,14 @@ public sealed class GrainDbCluster : IAsyncDisposable
         node.Events = new EventLog();
         Network.Attach(silo, name, node.Region, _regions?.Of(name));
         var first = _nodes.Count(other => other.Region == _nodes[0].Region);
-        silo.Configure<GrainDirectoryOptions>(options => options.RangeLeaseDuration = TimeSpan.Zero); // as the product
+        silo.Configure<GrainDirectoryOptions>(options =>
+            (options.RangeLeaseDuration, options.CacheSize) = (TimeSpan.Zero, DirectoryCacheSize)
+        ); // as the product
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(new MembershipTurn(_membershipTurn));
         silo.Services.AddSingleton<ILoggerProvider>(node.Events);
         silo.Services.AddSingleton<TimeProvider>(node.Clock);
         silo.Services.AddSingleton<IWalFileSystem>(
-            new CrashableFileSystem(new NativeFileSystem(), syncs: !_plan.IsTemporary)
+            new CrashableFileSystem(new NativeFileSystem(), syncs: _plan is { Syncs: true, IsTemporary: false })
         );
         PreparedNode.AddTo(
             silo,

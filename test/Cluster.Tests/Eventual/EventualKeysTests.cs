@@ -118,7 +118,10 @@ public sealed class EventualKeysTests : IAsyncLifetime
         Assert.Null((await client.PutAsync(2, "k", "both", EventualLevel.All, context)).Failure);
         for (var node = 0; node < 3; node++)
             Assert.Equal(["both"], await client.ValuesAsync(node, "k", EventualLevel.One));
-        var conflict = Assert.Single((await client.ConflictsAsync(0)).Conflicts);
+        // A list leaves out a node that a busy machine makes silent, and says so.
+        ConflictPage page = null!;
+        await _cluster.UntilAsync(async () => (page = await client.ConflictsAsync(0)).Missing is []);
+        var conflict = Assert.Single(page.Conflicts);
         Assert.Equal(2, conflict.Losers.Count);
 
         Assert.Null((await client.DeleteAsync(0, "k", EventualLevel.All)).Failure);

@@ -40,9 +40,11 @@ internal static class TestedCluster
             GrainDbCluster.StartAsync(
                 plan with
                 {
+                    Syncs = false,
                     ConfigureNode = (name, silo) =>
                     {
                         StallFreeTime.AddTo(silo.Services);
+                        SharedTypeNames.AddTo(silo.Services);
                         plan.ConfigureNode(name, silo);
                     },
                 }
@@ -163,9 +165,6 @@ internal static class TestedCluster
 
         /// <summary>Kills a node without telling the others: they have to notice.</summary>
         public void Crash(int node) => cluster.Kill(cluster.Nodes[node]);
-
-        /// <summary>From now on the node's files stay as they are.</summary>
-        public void CrashFiles(int node) => GrainDbCluster.FilesOf(cluster.Nodes[node]).Crash();
 
         /// <summary>Sets what the disk of a node reports as free; null for the truth.</summary>
         public void SetFreeBytes(int node, long? bytes) =>

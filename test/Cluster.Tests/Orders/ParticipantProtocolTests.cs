@@ -166,7 +166,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                         $"{string.Join(' ', happenings)}: done {done}, taken {taken}"
                     );
                 },
-                iter: 100,
+                iter: Effort.Of(20, 100),
                 threads: 1
             );
     }

@@ -16,7 +16,6 @@ internal sealed class WriteLoad
 
     private readonly GrainDbCluster _cluster;
     private readonly string _keyspace;
-    private readonly TimeSpan _timeout;
     private readonly ConcurrentQueue<(string Key, WriteResult Result)> _done = new();
     private readonly Task _writers;
     private volatile bool _stopped;
@@ -27,12 +26,7 @@ internal sealed class WriteLoad
     /// <param name="keyspace">Where to.</param>
     /// <param name="nodes">One writer through each.</param>
     public WriteLoad(GrainDbCluster cluster, string keyspace, params int[] nodes)
-        : this(cluster, keyspace, GrainDbCluster.Timeout, nodes) { }
-
-    /// <summary>The same with another time limit for each write.</summary>
-    public WriteLoad(GrainDbCluster cluster, string keyspace, TimeSpan timeout, params int[] nodes)
     {
-        _timeout = timeout;
         _cluster = cluster;
         _keyspace = keyspace;
         _writers = Task.WhenAll(nodes.Select((node, writer) => Task.Run(() => WriteAsync(node, $"w{writer}"))));
@@ -63,15 +57,12 @@ internal sealed class WriteLoad
     /// <summary>
     /// What was acknowledged is there, as it was acknowledged; what is said not to have happened is not.
     /// </summary>
-    public Task AssertTrueAsync(int node) => AssertTrueAsync(_cluster, node);
-
-    /// <summary>The same of a cluster that came after.</summary>
-    public async Task AssertTrueAsync(GrainDbCluster cluster, int node)
+    public async Task AssertTrueAsync(int node)
     {
         Assert.NotEmpty(Acknowledged);
         foreach (var (key, result) in Acknowledged)
         {
-            var read = await cluster.GetAsync(node, _keyspace, key);
+            var read = await _cluster.GetAsync(node, _keyspace, key);
             Assert.Null(read.Failure);
             Assert.Equal(result.Version, read.Version);
             Assert.Equal(key, Encoding.UTF8.GetString(read.Value.Span));
@@ -79,7 +70,7 @@ internal sealed class WriteLoad
 
         foreach (var (key, _) in Failed.Where(write => write.Result.Failure!.Outcome == Outcome.NotApplied))
             Assert.False(
-                (await cluster.GetAsync(node, _keyspace, key)).Found,
+                (await _cluster.GetAsync(node, _keyspace, key)).Found,
                 $"{key} is there, and was said not to be"
             );
     }
@@ -104,7 +95,7 @@ internal sealed class WriteLoad
                     _keyspace,
                     write,
                     new WriteOptions(WriteLevel.Quorum, null),
-                    _timeout,
+                    GrainDbCluster.Timeout,
                     TestContext.Current.CancellationToken
                 );
             _done.Enqueue((key, result));

@@ -22,7 +22,7 @@ public sealed class KilledUnderWritesTests : IDisposable
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task After_kill_9_in_the_middle_of_writes_everything_acknowledged_is_there()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
