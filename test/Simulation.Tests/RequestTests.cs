@@ -14,7 +14,7 @@ public sealed class RequestTests
         Assert.Empty(
             Enumerable
                 .Range(Effort.FirstSeed, Effort.Of(8, 150))
-                .Append(14) // all clocks jump after a commit whose answer is lost
+                .Append(78) // all clocks jump after a commit whose answer is lost
                 .AsParallel()
                 .Select(seed => RequestRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
                 .OfType<string>()
@@ -26,8 +26,8 @@ public sealed class RequestTests
     [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back", false)]
     [InlineData(nameof(RoutingFaults.TrustExpiry), 78, "has passed", false)]
     [InlineData(nameof(RoutingFaults.RepeatWithoutId), 46, "is there twice", false)]
-    [InlineData(nameof(RoutingFaults.FollowOneHalf), 1, "it has not given")]
-    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 4, "linearizability")]
+    [InlineData(nameof(RoutingFaults.FollowOneHalf), 25, "it has not given")]
+    [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 52, "linearizability")]
     [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 1, "lease")]
     public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace GrainDb.Simulation.Tests;
 
 /// <summary>Shows that some seed notices a deliberate error.</summary>
@@ -23,10 +21,6 @@ internal static class SeedSearch
         int step = 1
     )
     {
-        maxSeeds = int.Parse(Environment.GetEnvironmentVariable("MAXS") ?? "1000", CultureInfo.InvariantCulture); //TMP
-        if (Environment.GetEnvironmentVariable("ONLY")?.Split(' ').Contains(error) == false)
-            return; //TMP
-        File.AppendAllText("/tmp/began", $"{error} "); //TMP
         if (notices(knownSeed))
             return;
         foreach (
@@ -38,7 +32,6 @@ internal static class SeedSearch
         {
             if (seeds.AsParallel().Where(notices).ToList() is [_, ..] noticing)
             {
-                File.AppendAllText("/tmp/pins", $"{error} {knownSeed} {noticing.Min()}\n"); //TMP
                 TestContext.Current.AddWarning($"{error}: seed {noticing.Min()} notices it, not seed {knownSeed}");
                 return;
             }

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using GrainDb.Engine;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Replication;

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;

@@ -1,4 +1,3 @@
-using GrainDb.Engine;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Hosting;

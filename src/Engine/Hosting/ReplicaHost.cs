@@ -3,7 +3,6 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;

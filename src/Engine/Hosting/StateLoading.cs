@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using GrainDb.Engine;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;

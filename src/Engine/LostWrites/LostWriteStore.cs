@@ -12,7 +12,6 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
-using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Interfaces.Transactions;

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;

@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Loops;
 using GrainDb.Engine.Sagas;
-using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;

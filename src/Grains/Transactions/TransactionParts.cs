@@ -1,9 +1,6 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace GrainDb.Grains.Transactions;
 

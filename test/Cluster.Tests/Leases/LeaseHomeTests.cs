@@ -1,8 +1,8 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Leasing;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Tests.Planning;
-using GrainDb.Grains.Leases;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 

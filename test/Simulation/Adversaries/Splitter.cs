@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Adversaries;

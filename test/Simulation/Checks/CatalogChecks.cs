@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Text;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Histories;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;

@@ -1,5 +1,3 @@
-using GrainDb.Simulation.Adversaries;
-
 namespace GrainDb.Simulation.Cluster;
 
 /// <summary>Who chooses the leaders of the clients' ranges while things break. Afterwards the control plane does.</summary>

@@ -13,7 +13,6 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
-using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Eventual;
 using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;

@@ -3,7 +3,6 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
-using GrainDb.Histories;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Disks;
 

@@ -28,6 +28,9 @@ internal sealed class OutcomeScenarios(SimulatedCluster cluster, RequestHistory 
     {
         var (home, other) = Outsiders();
         var write = history.Write(Client, [(Key, default)]);
+
+        // The search must reach all leaders without this node.
+        Await(home, node => node.Node.Control.Drain.RunAsync(None));
         Await(home, async node =>
         {
             var transaction = node.Coordinators.Begin(IsolationLevel.Serializable);
@@ -72,6 +75,7 @@ internal sealed class OutcomeScenarios(SimulatedCluster cluster, RequestHistory 
             );
             history.Answer(write, commit.Failure, commit.CommitTimestamp);
         });
+        cluster.Restart(home);
     }
 
     /// <summary>

@@ -4,7 +4,6 @@ using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 

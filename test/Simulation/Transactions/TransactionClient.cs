@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Text;
-using GrainDb.Engine.Ring;
 using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Clocks;

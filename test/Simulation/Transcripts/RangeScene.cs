@@ -6,7 +6,6 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
-using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
 

@@ -3,7 +3,6 @@ using System.Text;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
-using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

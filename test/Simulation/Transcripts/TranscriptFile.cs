@@ -1,6 +1,3 @@
-using GrainDb.Engine.Hosting;
-using GrainDb.Simulation.Cluster;
-
 namespace GrainDb.Simulation.Transcripts;
 
 /// <summary>A transcript that is checked in.</summary>
