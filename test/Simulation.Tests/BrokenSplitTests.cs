@@ -13,9 +13,9 @@ public sealed class BrokenSplitTests
     private static readonly string[] NotHere = [nameof(SplittingFaults.CollectMeanwhile)];
 
     [Theory]
-    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 6)]
     [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 15)]
-    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 1)]
+    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 16)]
     [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 15)]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.ManySplits), 2)]
     [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 21)]

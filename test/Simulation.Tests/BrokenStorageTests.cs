@@ -19,4 +19,19 @@ public sealed class BrokenStorageTests
                 .Violations.Any(broken => broken.Contains(property, StringComparison.Ordinal))
         );
     }
+
+    /// <summary>Two of three new replicas of a split meet a file in use.</summary>
+    [Fact]
+    public void A_range_serves_only_if_replicas_that_fail_while_they_are_filled_are_opened_again()
+    {
+        const string Error = nameof(StorageFaults.OverlookFailure);
+        var options = new RunOptions { Windows = true };
+
+        SeedSearch.Notices(Error, knownSeed: 1038, seed =>
+        {
+            Assert.Empty(Run.One(seed, options, Trace.None).Violations);
+            using var made = DeliberateErrors.Make(typeof(StorageFaults), Error);
+            return Run.One(seed, options, Trace.None).Violations.Count > 0;
+        });
+    }
 }

@@ -21,7 +21,7 @@ public sealed class BrokenVariantTests
     [InlineData(nameof(ReplicationFaults.AckBeforeSync), nameof(Scenario.None), 15)]
     [InlineData(nameof(ReplicationFaults.MajorityOffByOne), nameof(Scenario.None), 1)]
     [InlineData(nameof(ReplicationFaults.SkipEpochCheck), nameof(Scenario.FigureEight), 1)]
-    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Scenario.StaleLease), 14)]
+    [InlineData(nameof(ReplicationFaults.ForgetLease), nameof(Scenario.StaleLease), 4)]
     [InlineData(nameof(ReplicationFaults.RecoveringVotes), nameof(Scenario.LostData), 3)]
     [InlineData(nameof(ReplicationFaults.ReadWithoutLease), nameof(Scenario.StaleLease), 1)]
     [InlineData(nameof(ReplicationFaults.CloseTooEarly), nameof(Scenario.LooseEnd), 1)]

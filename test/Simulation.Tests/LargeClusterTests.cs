@@ -3,7 +3,9 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Tests;
 
-/// <summary>What a cluster costs grows no faster than it must. The run itself checks that all ranges become whole.</summary>
+/// <summary>
+/// What a cluster costs grows no faster than it must. The run itself checks that all ranges become whole.
+/// </summary>
 public sealed class LargeClusterTests
 {
     [Fact]

@@ -28,7 +28,7 @@ public sealed class RequestTests
     [InlineData(nameof(RoutingFaults.RepeatWithoutId), 46, "is there twice", false)]
     [InlineData(nameof(RoutingFaults.FollowOneHalf), 25, "it has not given")]
     [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 52, "linearizability")]
-    [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 1, "lease")]
+    [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 1, "the end of all leased keys")]
     public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {
         Type[] lists = [typeof(RoutingFaults), typeof(CoordinatorFaults), typeof(LeaseFaults)];

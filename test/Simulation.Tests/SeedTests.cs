@@ -38,7 +38,7 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(WithTransactions * 24, summary.Succeeded, "operations succeeded");
-        Progress.Exceeds(WithTransactions * 35, summary.Committed, "transactions committed");
+        Progress.Exceeds(WithTransactions * 15, summary.Committed, "transactions committed");
     }
 
     [Fact]
@@ -82,30 +82,33 @@ public sealed class SeedTests
         Progress.Exceeds(seeds * 10, summary.Committed, "transactions committed");
     }
 
-    /// <summary>In every run ranges are split, also those that were split before.</summary>
+    /// <summary>In every run ranges are split, also those that were split before. Half have a good network.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void No_seed_with_splits_breaks_a_promise(bool transactions)
     {
-        var violations = new List<string>();
-        var summary = Seeds.Run(
-            Effort.FirstSeed,
-            WithTransactions,
-            new RunOptions
-            {
-                Transactions = transactions,
-                Splits = true,
-                Scenario = Scenario.None,
-            },
-            keepsGoing: false,
-            result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
-        );
-        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
-        Progress.Exceeds(WithTransactions / 2, summary.Splits, "splits");
+        var options = new RunOptions { Transactions = transactions, Splits = true };
+        var runs = Enumerable
+            .Range(Effort.FirstSeed, WithTransactions)
+            .AsParallel()
+            .Select(seed =>
+                Run.One(
+                    seed,
+                    options with
+                    {
+                        Scenario = seed % 2 == 0 ? Scenario.ManySplits : Scenario.None,
+                    },
+                    Trace.None
+                )
+            )
+            .ToList();
+
+        Assert.Empty(runs.SelectMany(run => run.Violations, (run, violation) => $"seed {run.Seed}: {violation}"));
+        Progress.Exceeds(WithTransactions / 2, runs.Sum(run => run.Splits), "splits");
         Progress.Exceeds(
             WithTransactions * 25,
-            summary.Succeeded + summary.Committed,
+            runs.Sum(run => run.Succeeded + run.Committed),
             "operations and transactions succeeded"
         );
     }

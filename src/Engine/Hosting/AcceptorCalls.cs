@@ -10,7 +10,8 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Hosting;
 
 /// <summary>
-/// Messages of leaders and candidates for this node's replicas. A replica that cannot answer truthfully gives no answer.
+/// Messages of leaders and candidates for this node's replicas. A replica that cannot answer truthfully gives no
+/// answer.
 /// </summary>
 internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog catalog, TimeProvider time)
 {

@@ -111,6 +111,12 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             State = ReplicaState.Idle,
         };
         return FindSlot(range) is not { } slot ? idle
+            : slot.Logged is null && Storage.IsRetired(range, replica)
+                ? idle with
+                {
+                    State = ReplicaState.Broken,
+                    Detail = "its files are being deleted",
+                }
             : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
             : slot.Report(idle, isDiskFull: Storage.Room.FullReason is not null);
     }
@@ -141,6 +147,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     {
         if (slot.Logged is { IsOutOfMemory: true })
             slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
+        slot.NoticeFailure();
         if (!await Storage.Admission || _isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -45,6 +46,18 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
             life.DiskFailed(reason);
         else
             life.Break(reason, mayReopen);
+    }
+
+    /// <summary>
+    /// Tells the life of a failure that no call of a leader has met. A job can break a replica while it fills it, and
+    /// that range has no leader before the replica is opened again.
+    /// </summary>
+    public void NoticeFailure()
+    {
+        if (StorageFaults.OverlookFailure)
+            return;
+        if (life.BrokenReason is null && Logged is { BrokenReason: { } reason } replica && replica == Logged)
+            Break(replica, reason);
     }
 
     /// <summary>Completes what is reported of an idle replica, where this one is in memory.</summary>

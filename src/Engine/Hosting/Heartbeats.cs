@@ -11,9 +11,9 @@ namespace GrainDb.Engine.Hosting;
 /// call does not delay the others. A lease counts from when its heartbeat was made, so waiting here shortens it and
 /// never lengthens it.
 /// </summary>
-/// <param name="send">Calls the node. Returns null if that is down.</param>
+/// <param name="send">Calls the node. Returns no answers if that is down.</param>
 /// <param name="scheduler">Runs the calls.</param>
-internal sealed class Heartbeats(Func<RangeHeartbeat[], Task<AppendAnswer[]>?> send, IScheduler scheduler)
+internal sealed class Heartbeats(Func<RangeHeartbeat[], Task<AppendAnswer[]>> send, IScheduler scheduler)
 {
     /// <summary>Calls under way at a time.</summary>
     public const int MaxCalls = 4;
@@ -47,9 +47,7 @@ internal sealed class Heartbeats(Func<RangeHeartbeat[], Task<AppendAnswer[]>?> s
     {
         try
         {
-            return send(heartbeats) is { } call && await call is { } answers && answers.Length == heartbeats.Length
-                ? answers
-                : null;
+            return await send(heartbeats) is { } answers && answers.Length == heartbeats.Length ? answers : null;
         }
         catch (Exception)
         {

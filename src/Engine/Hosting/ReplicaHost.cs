@@ -69,9 +69,14 @@ internal sealed class ReplicaHost(
             && Time.GetTimestamp() < until
         )
             return new((null, false));
+        if (!byLeader)
+            slot?.NoticeFailure(); // an append meets it by itself
         if (slot is { Acceptor: { Replica.IsOutOfMemory: false } open, Life.BrokenReason: null })
             return new(open.Id == replica ? (open, false) : (null, true));
-        return Storage.FindReplica(range) is { IsEventual: false } entry && entry.Id == replica
+        return
+            Storage.FindReplica(range) is { IsEventual: false } entry
+            && entry.Id == replica
+            && !Storage.IsRetired(range, replica)
             ? OpenAsync(SlotOf(range), byLeader)
             : new((null, true));
     }

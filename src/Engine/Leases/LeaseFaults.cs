@@ -20,6 +20,8 @@ internal static class LeaseFaults
         ForgetEnded = new(),
         // A new reaper counts every age from zero.
         ForgetAges = new(),
+        // Only the first leader of a range of leases gets a reaper.
+        FirstLeaderReaps = new(),
         // A put does not check at its commit that the lease is still what it has read.
         PutUnchecked = new();
 }

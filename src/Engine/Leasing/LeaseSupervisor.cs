@@ -77,7 +77,11 @@ internal sealed partial class LeaseSupervisor(
         var reapers = _reapers.Where(each => !each.Value.Running.IsCompleted).ToDictionary();
         foreach (var range in found)
         {
-            if (local.Find(range.Id) is { IsStopped: false } leader && !reapers.ContainsKey(leader))
+            if (
+                local.Find(range.Id) is { IsStopped: false } leader
+                && !reapers.ContainsKey(leader)
+                && !(LeaseFaults.FirstLeaderReaps && leader.Epoch.Value > 1)
+            )
             {
                 // A restore creates the keyspace anew, and a failover or recovery gives its range a successor.
                 var created = _found.Of!.FindActive(range.Keyspace)!.Keyspace.CreatedAt;

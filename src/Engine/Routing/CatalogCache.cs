@@ -46,7 +46,9 @@ internal sealed class CatalogCache : ICatalog
     private Task<CatalogSnapshot>? _refresh;
     private volatile CatalogSnapshot? _current;
 
-    /// <summary>The rows that the last refresh read; null before the first. Only the refresh that runs uses them.</summary>
+    /// <summary>
+    /// The rows that the last refresh read; null before the first. Only the refresh that runs uses them.
+    /// </summary>
     private CatalogRows? _rows;
 
     /// <summary>When the last refresh that succeeded began, as a timestamp of the time provider.</summary>

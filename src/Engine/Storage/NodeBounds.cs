@@ -6,7 +6,9 @@ using GrainDb.Engine.Transactions;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>Sizes and pauses that no setting changes. The simulator shrinks them, so that a short run reaches them.</summary>
+/// <summary>
+/// Sizes and pauses that no setting changes. The simulator shrinks them, so that a short run reaches them.
+/// </summary>
 internal sealed record NodeBounds
 {
     public static readonly NodeBounds Default = new();

@@ -205,6 +205,13 @@ internal sealed class NodeStorage
         }
     }
 
+    /// <summary>Whether a replica's removal has begun. It stays listed while a file cannot be deleted.</summary>
+    public bool IsRetired(RangeId range, Guid replica)
+    {
+        lock (_manifestLock)
+            return Manifest.IsRemoved(range, replica);
+    }
+
     /// <summary>Deletes the files of a retired replica that is not in use.</summary>
     public void DeleteReplica(RangeId range, Guid replica)
     {
@@ -351,6 +358,8 @@ internal sealed class NodeStorage
     {
         var directory = DirectoryOf(range);
         var entry = FindReplica(range) ?? throw new IOException($"this node has no replica of range {range}");
+        if (IsRetired(range, entry.Id))
+            throw new IOException($"the replica of range {range} is being deleted");
         if (entry.IsEventual != isEventual)
             throw new InvalidOperationException(
                 $"the replica of range {range} is {(entry.IsEventual ? "eventual" : "strong")}"

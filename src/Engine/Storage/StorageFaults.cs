@@ -10,6 +10,8 @@ internal static class StorageFaults
 #endif
         // A listed replica whose files are missing is opened as an empty one.
         OpenMissingAsEmpty = new(),
+        // A replica that fails while a job fills it is not opened again.
+        OverlookFailure = new(),
         // The manifest gets its name before its bytes are durable.
         RenameBeforeSync = new();
 }

@@ -1,6 +1,8 @@
 namespace GrainDb.Engine.Time;
 
-/// <summary>The threads that a host lends to its node. The simulator has only one, and lets time pass instead.</summary>
+/// <summary>
+/// The threads that a host lends to its node. The simulator has only one, and lets time pass instead.
+/// </summary>
 internal interface IScheduler
 {
     /// <summary>Runs work that may wait for the disk, and for which nobody waits.</summary>

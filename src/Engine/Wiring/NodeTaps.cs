@@ -4,7 +4,9 @@ using GrainDb.Engine.Transactions;
 
 namespace GrainDb.Engine.Wiring;
 
-/// <summary>Lets tests watch or hold up the calls between a node's parts. Each tap gets a part, and may wrap it.</summary>
+/// <summary>
+/// Lets tests watch or hold up the calls between a node's parts. Each tap gets a part, and may wrap it.
+/// </summary>
 internal sealed record NodeTaps
 {
     public static readonly NodeTaps None = new();

@@ -9,7 +9,9 @@ using GrainDb.Engine.LostWrites;
 
 namespace GrainDb.Engine.Wiring;
 
-/// <summary>The jobs that follow a loss: forced failovers, recovery, mending runs, and the sweep for lost leases.</summary>
+/// <summary>
+/// The jobs that follow a loss: forced failovers, recovery, mending runs, and the sweep for lost leases.
+/// </summary>
 internal sealed class RepairParts
 {
     public RepairParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control, RequestParts requests)
@@ -29,7 +31,7 @@ internal sealed class RepairParts
             time
         );
         Damaged = new(nodes, store, leaders, catalog, elections, time, host.Log<DamagedReplicas>());
-        Damage = new(nodes, catalog, elections, time, host.Log<DamagedReplicas>());
+        Damage = new(nodes, catalog, control.Requests, elections, time, host.Log<DamagedReplicas>());
         Filling = new(nodes, store, catalog, elections, host.Log<ReplacedReplicas>());
         Fencing = new(
             store,

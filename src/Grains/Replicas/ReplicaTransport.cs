@@ -30,7 +30,10 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, Tim
     private Heartbeats NewHeartbeats(string node)
     {
         var grain = grains.GetGrain<INodeGrain>(node);
-        return new Heartbeats(beats => live.IsUp(node) ? grain.HeartbeatAsync(beats) : null, PoolScheduler.Instance);
+        return new Heartbeats(
+            beats => live.IsUp(node) ? grain.HeartbeatAsync(beats) : Task.FromResult<AppendAnswer[]>([]),
+            PoolScheduler.Instance
+        );
     }
 
     /// <summary>Null if the node is down.</summary>

@@ -14,8 +14,8 @@ namespace GrainDb.Grains.Transactions;
 
 /// <summary>
 /// Transactions as this node offers them. An interactive one lives in a grain on the node that began it; one that came
-/// whole is run here (<see cref="ClientTransactions"/>). <see cref="TransactionOutcomes"/> decides what a call to the grain
-/// means.
+/// whole is run here (<see cref="ClientTransactions"/>). <see cref="TransactionOutcomes"/> decides what a call to the
+/// grain means.
 /// </summary>
 internal sealed class TransactionStore(
     CoordinatorContext context,

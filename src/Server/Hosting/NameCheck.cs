@@ -1,5 +1,4 @@
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 

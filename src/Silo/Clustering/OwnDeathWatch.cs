@@ -1,6 +1,5 @@
 using GrainDb.Engine.Loops;
 using GrainDb.Interfaces.Nodes;
-using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Silo.Clustering;
 

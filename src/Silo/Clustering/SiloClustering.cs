@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using GrainDb.Grains.Node;
 using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using Npgsql;
@@ -145,7 +146,7 @@ public static class SiloClustering
         services.AddSingleton(loss).AddSingleton<IFatalErrorHandler>(loss);
         if (plan.IsEmbedded)
             return;
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OwnDeathWatch>();
+        services.AddPart<OwnDeathWatch>();
         if (plan.IsComeback)
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
                 ActivatorUtilities.CreateInstance<RejoinGate>(provider, TimeProvider.System)

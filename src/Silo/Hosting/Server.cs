@@ -13,7 +13,6 @@ using GrainDb.Silo.Clustering.Servers;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Exit;
 using GrainDb.Silo.Telemetry;
-using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Silo.Hosting;
 

@@ -6,7 +6,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;

@@ -85,6 +85,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
                 Assert.Equal(["after"], await client.ValuesAsync(2, $"k{i}", EventualLevel.One));
         }
 
+        // The replicas can agree before node 1 hears of node 2 again. Until then its lists say that they lack it.
+        await _cluster.UntilAsync(async () => (await client.ConflictsAsync(1)).Missing is []);
         Assert.Equal(
             Keys,
             (await AllConflictsAsync(client))

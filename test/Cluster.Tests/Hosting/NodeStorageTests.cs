@@ -266,4 +266,16 @@ public sealed class NodeStorageTests : IDisposable
             typeof(NodeStartException),
             Type.GetType("GrainDb.Grains.Hosting.NodeStartException, GrainDb.Grains")
         );
+
+    [Fact]
+    public void A_replica_whose_removal_has_begun_is_not_opened_again()
+    {
+        using var node = Open();
+        Assert.Null(node.Storage.CreateReplicas(Plan(node, Replica)));
+        node.Opener.OpenReplica(Range).Dispose();
+
+        node.Storage.RetireReplica(Range, Replica);
+
+        Assert.Throws<IOException>(() => node.Opener.OpenReplica(Range));
+    }
 }

@@ -3,7 +3,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Transactions;

@@ -8,7 +8,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Leasing;
-using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;

@@ -7,7 +7,6 @@ using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

@@ -14,7 +14,6 @@ using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;

@@ -51,7 +51,12 @@ public sealed class HeartbeatsTests
         (await node.NextCallAsync()).Fail(new TimeoutException());
 
         Assert.Null(await first);
-        Assert.Null(await new Heartbeats(_ => null, PoolScheduler.Instance).SendAsync(new RangeId(1), Heartbeat(1)));
+        Assert.Null(
+            await new Heartbeats(_ => Task.FromResult<AppendAnswer[]>([]), PoolScheduler.Instance).SendAsync(
+                new RangeId(1),
+                Heartbeat(1)
+            )
+        );
     }
 
     [Fact]

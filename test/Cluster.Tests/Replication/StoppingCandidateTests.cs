@@ -2,7 +2,6 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
-using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 

@@ -1,5 +1,4 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;

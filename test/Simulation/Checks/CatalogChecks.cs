@@ -83,11 +83,17 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
             CheckUse(MetaRows.Decode<RangeDescriptor>(row.Row));
     }
 
-    public void OnLeading(RangeLeader leader) =>
+    public void OnLeading(RangeLeader leader)
+    {
         cluster.Expect(
             _epochs.TryAdd((leader.Range, leader.Epoch), leader.Candidate),
             $"two leaders of epoch {leader.Epoch}"
         );
+        cluster.Expect(
+            leader.IsStopped || !leader.HasLease || cluster.Serving(leader.Range) == leader,
+            $"two leaders of range {leader.Range} have a lease"
+        );
+    }
 
     public bool HasBeenLed(RangeId range) => _epochs.Keys.Any(epoch => epoch.Range == range);
 

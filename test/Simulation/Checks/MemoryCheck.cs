@@ -17,6 +17,7 @@ internal static class MemoryCheck
         var versions = open.Sum(replica => replica.GetFigures().AllocatedBytes);
         var atGuard = node.Node.Replicas.Memory.BytesOf(MemoryPart.Ranges);
         if (atGuard != counted || counted < versions - (open.Count * EmptyStoreBytes))
-            yield return $"memory: {node.Name} counts {atGuard} bytes, its replicas {counted}, their versions {versions}";
+            yield return $"memory: {node.Name} counts {atGuard} bytes, its replicas {counted}, "
+                + $"their versions {versions}";
     }
 }

@@ -1,6 +1,8 @@
 namespace GrainDb.Simulation.Cluster;
 
-/// <summary>Who chooses the leaders of the clients' ranges while things break. Afterwards the control plane does.</summary>
+/// <summary>
+/// Who chooses the leaders of the clients' ranges while things break. Afterwards the control plane does.
+/// </summary>
 internal enum LeaderChoice
 {
     /// <summary>The control plane. The ranges must then serve soon after everything was mended.</summary>

@@ -429,7 +429,7 @@ internal sealed record Profile
     private static Scenario AnyScenario(Random random, RunOptions options)
     {
         if (random.Next(6) == 0)
-            return random.Next(2) == 0 ? Scenario.ManySplits : Scenario.LostData;
+            return random.Next(2) == 0 || options.Transactions == true ? Scenario.ManySplits : Scenario.LostData;
         if (random.Next(6) != 0)
             return Scenario.None;
         if (!options.WantsTransactions(random))

@@ -73,6 +73,8 @@ internal enum Scenario
     /// </summary>
     ManySplits,
 
-    /// <summary>Disks lose data again and again while leaders are cut off. That too needs a sound cluster first.</summary>
+    /// <summary>
+    /// Disks lose data again and again while leaders are cut off. That too needs a sound cluster first.
+    /// </summary>
     LostData,
 }

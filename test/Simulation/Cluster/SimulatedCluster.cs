@@ -15,7 +15,9 @@ using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Cluster;
 
-/// <summary>Real nodes on simulated machines, which have founded a database, and what an operator does to them.</summary>
+/// <summary>
+/// Real nodes on simulated machines, which have founded a database, and what an operator does to them.
+/// </summary>
 internal sealed class SimulatedCluster : IDisposable
 {
     /// <summary>Every job and every request of an operator ends so soon after the last fault.</summary>
@@ -95,7 +97,9 @@ internal sealed class SimulatedCluster : IDisposable
     public ReplicaAcceptor? Find(RangeId range, ReplicaDescriptor replica) =>
         MachineOf(replica.Node).ReplicaOf(range) is { } open && open.Id == replica.Id ? open : null;
 
-    /// <summary>The leader that serves, as somebody who sees everything would say; null if none or several do.</summary>
+    /// <summary>
+    /// The leader that serves, as somebody who sees everything would say; null if none or several do.
+    /// </summary>
     public RangeLeader? Serving(RangeId range) =>
         Running
             .Select(node => node.Replicas.FindLeader(range))

@@ -23,7 +23,9 @@ internal static class ControlRun
     /// <summary>Returns the first broken property; null if all hold.</summary>
     public static string? One(int seed, Trace trace) => One(seed, trace, only: null);
 
-    /// <summary>The same with only the scenario of that name, and no quiet minute. Other kinds of seeds do nothing.</summary>
+    /// <summary>
+    /// The same with only the scenario of that name, and no quiet minute. Other kinds of seeds do nothing.
+    /// </summary>
     public static string? One(int seed, Trace trace, string? only)
     {
         var world = new World(seed, trace);

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Simulation.Hosting;
 
-/// <summary>Writes a node's log into the trace, and ends the run at an error that no fault of the run explains.</summary>
+/// <summary>
+/// Writes a node's log into the trace, and ends the run at an error that no fault of the run explains.
+/// </summary>
 internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogger, ILoggerFactory
 {
     private const int BrokenReplica = 1300;

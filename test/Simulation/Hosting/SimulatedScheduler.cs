@@ -3,7 +3,9 @@ using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Hosting;
 
-/// <summary>Runs a node's work as later events. Work on the disk takes its time before it runs, and then none.</summary>
+/// <summary>
+/// Runs a node's work as later events. Work on the disk takes its time before it runs, and then none.
+/// </summary>
 internal sealed class SimulatedScheduler(SimulatedProcess process, Func<TimeSpan> diskTime) : IScheduler
 {
     public void Schedule(Action work) => process.World.Schedule(diskTime(), process, work);

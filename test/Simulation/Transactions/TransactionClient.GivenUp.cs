@@ -37,7 +37,7 @@ internal sealed partial class TransactionClient
         await session.CommitAsync();
         if (_random.Next(2) == 0)
         {
-            Splitter.Insist(_cluster, _cluster.Data.RangeOf(key), Encoding.UTF8.GetBytes(key)); // while the ranges are asked
+            Splitter.Insist(_cluster, _cluster.Data.RangeOf(key), Encoding.UTF8.GetBytes(key)); // during the search
             await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(500)), _clock);
         }
 

@@ -20,6 +20,7 @@ namespace GrainDb.Engine.Jobs.Damage;
 internal sealed class RangeDamage(
     INodes nodes,
     ICatalog meta,
+    MetaRequests requests,
     Elections elections,
     TimeProvider time,
     ILogger<DamagedReplicas> logger
@@ -113,7 +114,7 @@ internal sealed class RangeDamage(
 
     private async Task<Planned> PlanAsync(RangeId id, CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await requests.RefreshAsync(cancellationToken);
         if (!snapshot.AllNodesKnow(NodeRow.FormatOf040))
             throw Failed(ErrorCode.Unavailable, "a node runs a release that cannot give keys up; upgrade it first");
         if (
