@@ -1,11 +1,14 @@
 using GrainDb.Engine.State;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Tests;
 
 /// <summary>The same as <see cref="BrokenVariantTests"/> for the errors that only splits of ranges show.</summary>
 public sealed class BrokenSplitTests
 {
+    private const string OfItsOwnTest = nameof(SplittingFaults.DivideAnySplit);
+
     /// <summary>
     /// Noticed by Engine.Tests. A leader raises the threshold of the garbage only a minute after it began, and no new
     /// range here waits that long for its first leader.
@@ -38,12 +41,22 @@ public sealed class BrokenSplitTests
     }
 
     [Fact]
+    public void A_node_that_has_missed_one_split_must_not_enter_the_next_into_the_catalog() =>
+        SeedSearch.Notices(OfItsOwnTest, knownSeed: 1106, seed =>
+        {
+            Assert.Empty(Run.One(seed, new RunOptions(), Trace.None).Violations);
+            using var made = DeliberateErrors.Make(typeof(SplittingFaults), OfItsOwnTest);
+            return Run.One(seed, new RunOptions(), Trace.None).Violations.Count > 0;
+        });
+
+    [Fact]
     public void Every_error_has_a_scenario()
     {
         var named = typeof(BrokenSplitTests)
             .GetMethod(nameof(An_error_is_noticed))!
             .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
-            .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
+            .Select(data => (string)((InlineDataAttribute)data).Data[0]!)
+            .Append(OfItsOwnTest);
         Assert.Equal(DeliberateErrors.NamesIn(typeof(SplittingFaults)).Except(NotHere).Order(), named.Order());
     }
 }

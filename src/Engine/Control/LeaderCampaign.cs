@@ -31,12 +31,13 @@ internal sealed class LeaderCampaign(
             if (meta.Find(range) is not { } descriptor || descriptor.On(nodes.Self) is null)
                 return Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} has no replica on node {nodes.Self}");
             var failure = await RunAsync(descriptor, reason);
-            if (failure is null || !(host.FindOpen(range)?.Replica.Bound?.Generation > descriptor.Generation))
+            var applied = host.FindOpen(range)?.Replica.Bound?.Generation ?? 0;
+            if (failure is null || applied <= descriptor.Generation)
                 return failure;
 
             // The range was split. This node has not heard of it, or the last leader died before it could tell the
             // catalog.
-            await splits.DivideAsync(range, CancellationToken.None);
+            await splits.DivideAsync(range, applied, CancellationToken.None);
             return meta.Find(range) is { } divided && divided.Generation > descriptor.Generation
                 ? await RunAsync(divided, reason)
                 : failure;

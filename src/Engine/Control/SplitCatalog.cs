@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -13,14 +14,13 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
 {
     /// <summary>Gives both parts of a range their rows. Call it only when the split is in the range's log.</summary>
     /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
-    public Task DivideAsync(RangeId range, CancellationToken cancellationToken) =>
-        meta.UpdateAsync(
-            snapshot =>
-                snapshot.FindSplit(range) is { IsDivided: false } split && snapshot.FindRange(range) is { } old
-                    ? split.Divide(snapshot, old, time.GetUtcNow())
-                    : [],
-            cancellationToken
-        );
+    public Task DivideAsync(SplitRow logged, CancellationToken cancellationToken) =>
+        DivideAsync(logged.Range, (split, _) => split.New.Id == logged.New.Id, cancellationToken);
+
+    /// <summary>The same for the split that has brought a replica to <paramref name="generation"/>.</summary>
+    /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
+    public Task DivideAsync(RangeId range, long generation, CancellationToken cancellationToken) =>
+        DivideAsync(range, (_, old) => old.Generation < generation, cancellationToken);
 
     /// <summary>Makes the split this leader's own, before the leader logs it.</summary>
     /// <returns>Null if it was given up, or another leader works on it.</returns>
@@ -54,6 +54,22 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
     /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
     public Task FinishAsync(SplitRow split, CancellationToken cancellationToken) =>
         RemoveAsync(split, found => found.IsDivided, cancellationToken);
+
+    /// <summary>A late caller may find the range's next split, which is in no log yet.</summary>
+    private Task<bool> DivideAsync(
+        RangeId range,
+        Func<SplitRow, RangeDescriptor, bool> isLogged,
+        CancellationToken cancellationToken
+    ) =>
+        meta.UpdateAsync(
+            snapshot =>
+                snapshot.FindSplit(range) is { IsDivided: false } split
+                && snapshot.FindRange(range) is { } old
+                && (isLogged(split, old) || SplittingFaults.DivideAnySplit)
+                    ? split.Divide(snapshot, old, time.GetUtcNow())
+                    : [],
+            cancellationToken
+        );
 
     private Task<bool> RemoveAsync(
         SplitRow split,

@@ -26,6 +26,8 @@ internal static class SplittingFaults
         ForgetWriteIds = new(),
         // The voters of a range change although its last split is unfinished.
         ChangeVotersMeanwhile = new(),
+        // Who knows of one split enters the next into the catalog.
+        DivideAnySplit = new(),
         // Garbage is collected although a split is unfinished.
         CollectMeanwhile = new();
 }

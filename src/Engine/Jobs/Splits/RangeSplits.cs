@@ -187,10 +187,7 @@ internal sealed class RangeSplits(
     {
         try
         {
-            await requests.RepeatAsync(
-                () => catalog.DivideAsync(split.Range, CancellationToken.None),
-                cancellationToken
-            );
+            await requests.RepeatAsync(() => catalog.DivideAsync(split, CancellationToken.None), cancellationToken);
             return null;
         }
         catch (GrainDbException exception)
