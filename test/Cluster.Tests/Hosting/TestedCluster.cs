@@ -1,7 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;

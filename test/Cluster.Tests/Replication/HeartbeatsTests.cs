@@ -1,6 +1,5 @@
 using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

@@ -6,7 +6,6 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Transactions;
 

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Catalog;
 
