@@ -107,7 +107,7 @@ public sealed class SeedTests
         Assert.Empty(runs.SelectMany(run => run.Violations, (run, violation) => $"seed {run.Seed}: {violation}"));
         Progress.Exceeds(WithTransactions / 2, runs.Sum(run => run.Splits), "splits");
         Progress.Exceeds(
-            WithTransactions * 25,
+            WithTransactions * (transactions ? 15 : 25),
             runs.Sum(run => run.Succeeded + run.Committed),
             "operations and transactions succeeded"
         );

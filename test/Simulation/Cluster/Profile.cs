@@ -225,7 +225,8 @@ internal sealed record Profile
         {
             Nodes = nodes,
             CatalogVoters = nodes,
-            Replication = ReplicationOptions.Default,
+            // These clocks drift more than the usual margin covers: see MaxDrift.
+            Replication = ReplicationOptions.Default with { DriftMargin = TimeSpan.FromMilliseconds(100) },
             Control = ControlOptions.Default,
             CallTimeout = TimeSpan.FromSeconds(10),
             BalanceAfter = TimeSpan.FromSeconds(2),
