@@ -152,6 +152,9 @@ internal sealed record Profile
     /// <summary>Whether disks refuse to rename and delete files in use, as Windows does.</summary>
     public bool IsWindows { get; init; }
 
+    /// <summary>Whether some changes of the catalog count as collected, so that nodes must scan it.</summary>
+    public bool CollectsCatalog { get; init; } = true;
+
     public RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
 
     /// <summary>Decisions that a node may have to send at a time.</summary>

@@ -44,6 +44,7 @@ internal static class LargeRun
             Profile.WithUsualTimes(nodes) with
             {
                 CatalogVoters = 3,
+                CollectsCatalog = false,
                 UnloadIdleAfter = TimeSpan.MaxValue,
                 DeadNodeTimeout = TimeSpan.FromSeconds(1),
             }

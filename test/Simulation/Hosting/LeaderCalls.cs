@@ -31,5 +31,8 @@ internal sealed class LeaderCalls(SimulatedCalls calls, string node, RangeId ran
 
     /// <summary>No run lasts until the catalog's old versions are collected, so some count as that.</summary>
     private bool IsCollected<TRequest>(TRequest request) =>
-        range == RangeId.Meta && request is RangeChanges { After.Value: var after } && after % 29 == 0;
+        calls.Profile.CollectsCatalog
+        && range == RangeId.Meta
+        && request is RangeChanges { After.Value: var after }
+        && after % 29 == 0;
 }

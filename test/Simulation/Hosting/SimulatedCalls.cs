@@ -28,6 +28,8 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
 
     public Random Random => random;
 
+    public Profile Profile => cluster.Profile;
+
     public IScheduler Scheduler { get; } = new SimulatedScheduler(own.Process, own.Machine.DiskTime);
 
     public ConfiguredTaskAwaitable LeaveSocketThreadAsync() => Task.CompletedTask.Quietly();
