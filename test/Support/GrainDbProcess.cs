@@ -13,6 +13,7 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     private readonly Process _process;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
+    private readonly TaskCompletionSource _startEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private GrainDbProcess(
         string workingDirectory,
@@ -31,7 +32,12 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
         foreach (var (key, value) in environment ?? new Dictionary<string, string>())
             start.Environment[key] = value;
         _process = new Process { StartInfo = start };
-        _process.OutputDataReceived += (_, line) => Append(_output, line.Data);
+        _process.OutputDataReceived += (_, line) =>
+        {
+            Append(_output, line.Data);
+            if (line.Data?.StartsWith("graindb ready", StringComparison.Ordinal) != false)
+                _startEnded.TrySetResult();
+        };
         _process.ErrorDataReceived += (_, line) => Append(_errors, line.Data);
         _process.Start();
         _process.BeginOutputReadLine();
@@ -47,6 +53,9 @@ public sealed partial class GrainDbProcess : IAsyncDisposable
     public string Output => Read(_output);
 
     public string Errors => Read(_errors);
+
+    /// <summary>Completes when the process says that it is ready, or ends.</summary>
+    public Task StartEnded => _startEnded.Task;
 
     public bool HasExited => _process.HasExited;
 

@@ -104,6 +104,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             Environment,
             Region is null ? _arguments : [.. _arguments, "--region", Region]
         );
+        StartingNodes.Add(_process);
     }
 
     public Task ReadyAsync(CancellationToken cancellationToken) =>

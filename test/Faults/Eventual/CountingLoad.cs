@@ -152,6 +152,8 @@ internal sealed class CountingLoad : IAsyncDisposable
     {
         for (var number = 0; !_stop.IsCancellationRequested && Interlocked.Increment(ref _begun) <= _most; number++)
         {
+            await StartingNodes.GiveWayAsync();
+
             for (var attempt = 0; ; attempt++)
             {
                 var node = _nodes[(client + attempt) % _nodes.Count];

@@ -102,6 +102,7 @@ internal sealed class EveryRequest(History history, ClientPatience patience) : I
         {
             await Task.Delay(pace * 2 * Random.Shared.NextDouble(), _stopping.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the pace of the load
+            await StartingNodes.GiveWayAsync();
             await run();
         }
     }

@@ -124,6 +124,7 @@ internal sealed class Workload : IAsyncDisposable
         var node = number % _nodes.Count;
         while (!_stop.IsCancellationRequested)
         {
+            await StartingNodes.GiveWayAsync();
             var key = ChooseKey(random);
             var operation = await StepAsync(
                 client,

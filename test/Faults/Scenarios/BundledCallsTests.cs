@@ -12,7 +12,7 @@ public sealed class BundledCallsTests
     public async Task Histories_are_linearizable_under_kills_cuts_and_splits()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var network = CutNetworkTests.NewNetwork();
+        var network = ComebackTests.NewNetwork();
         var cluster = await FaultCluster.StartAsync(FaultRun.Nodes, network, null, cancellationToken);
         using var client = new GrainDbClient(
             new GrainDbClientOptions

@@ -30,11 +30,6 @@ public sealed class ClientUnderKillsTests
     private volatile Milestone _milestone = new(Writers, RoundsBetweenFaults);
     private volatile bool _stops;
 
-    /// <summary>
-    /// Writers rest while a process starts. Beside their load that would take most of the test's time.
-    /// </summary>
-    private volatile Task _restart = Task.CompletedTask;
-
     [LongFact]
     public async Task No_call_fails_no_write_is_lost_or_doubled_and_a_watch_has_no_gap()
     {
@@ -76,8 +71,7 @@ public sealed class ClientUnderKillsTests
             await victim.KillAsync(cancellationToken);
             await AllWriteAsync();
             victim.Start();
-            _restart = cluster.ReadyAsync(cancellationToken);
-            await _restart;
+            await cluster.ReadyAsync(cancellationToken);
         }
 
         _stops = true;
@@ -138,7 +132,7 @@ public sealed class ClientUnderKillsTests
         var round = 0;
         for (; !_stops; round++)
         {
-            await _restart;
+            await StartingNodes.GiveWayAsync();
             var began = Stopwatch.GetTimestamp();
             var key = $"{FaultCluster.RangePrefix(round % FaultCluster.Ranges)}put/{writer}/{round}";
             _versions[key] = await numbers.PutAsync(key, 1, cancellationToken: cancellationToken);

@@ -5,26 +5,15 @@ using Xunit;
 namespace GrainDb.Faults.Scenarios;
 
 /// <summary>
-/// One node after the other is away until the others have declared it dead. Each comes back in its own process.
+/// Nodes are paused and cut off, briefly or until they are declared dead, and come back in their own processes. Each
+/// test is one load on one cluster, with the <see cref="Outages"/> that it meets in turn.
 /// </summary>
 public sealed class ComebackTests
 {
     /// <summary>So many sagas end before the first fault.</summary>
     private const int WarmSagas = 30;
 
-    private static readonly TimeSpan OthersAnswerWithin = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ServesAgainWithin = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(3);
-
-    /// <summary>
-    /// How long a node is away. Zero in a short run, which ends the fault as soon as the node is declared dead.
-    /// </summary>
-    private static readonly TimeSpan AwayFor = TimeSpan.FromSeconds(
-        FaultRun.Duration is null && !Promised.IsMeasured ? 0 : 10
-    );
-
-    /// <summary>TCP repeats a lost packet after about 13 s, and then not before 26 s.</summary>
-    private static readonly TimeSpan BetweenRetransmissions = TimeSpan.FromSeconds(16);
 
     /// <summary>
     /// Requests may take longer than a node is away, so that none is cut short by its own time limit.
@@ -34,37 +23,55 @@ public sealed class ComebackTests
         Patience = new ClientPatience(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(30)),
     };
 
-    [LongFact]
-    public async Task Nodes_that_are_cut_off_in_turn_come_back_in_their_processes()
+    /// <summary>Clients wait for longer than a brief pause, so that they get the answers of the paused node.</summary>
+    private static readonly WorkloadOptions Waiting = new()
     {
-        var network = CutNetworkTests.NewNetwork();
-        await using var run = await FaultRun.StartAsync(
+        Patience = new ClientPatience(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(10)),
+    };
+
+    private static readonly WorkloadOptions Busy = new()
+    {
+        Clients = 16,
+        LongestPause = TimeSpan.Zero,
+        KeyTurn = TimeSpan.FromSeconds(1),
+    };
+
+    /// <summary>Clients that go on asking the node that was cut off.</summary>
+    private static readonly WorkloadOptions Faithful = new() { Clients = 8, FirstClient = Busy.Clients };
+
+    [LongFact]
+    public Task Briefly_paused_nodes_are_replaced_and_serve_nothing_stale_when_they_go_on() =>
+        RunAsync(
+            Waiting,
+            new LoopbackNetwork(),
+            outages => outages.PauseBrieflyAsync(isLeader: true),
+            outages => outages.PauseBrieflyAsync(isLeader: false)
+        );
+
+    [LongFact]
+    public Task Isolated_nodes_accept_nothing_and_catch_up_when_they_return()
+    {
+        var network = NewNetwork();
+        return RunAsync(
+            Busy,
+            network,
+            outages => outages.IsolateAsync(network, isLeader: true, Faithful),
+            outages => outages.IsolateAsync(network, isLeader: false, Faithful)
+        );
+    }
+
+    [LongFact]
+    public Task Cuts_of_every_kind_are_survived_and_healed()
+    {
+        var network = NewNetwork();
+        return RunAsync(
             new WorkloadOptions(),
             network,
-            null,
-            TestContext.Current.CancellationToken
+            outages => outages.CutOneLinkAsync(network),
+            outages => outages.CutUntilDeadAsync(network),
+            outages => outages.CutUntilDeadAsync(network),
+            outages => outages.CutAroundLeaderAsync(network)
         );
-        (string What, Action<ClusterNode, ClusterNode> Cut)[] cuts =
-        [
-            ("hears nobody", network.Deafen),
-            ("is cut off both ways", network.Cut),
-            ("is heard by nobody", (victim, other) => network.Deafen(other, victim)),
-        ];
-        foreach (var round in run.Rounds(few: 2))
-        {
-            var victim = run.Cluster.Nodes[round % FaultRun.Nodes];
-            // Every node meets every cut.
-            var (what, cut) = cuts[(round - 1 + ((round - 1) / FaultRun.Nodes)) % cuts.Length];
-            await AwayAsync(
-                run,
-                victim,
-                what,
-                () => run.Cluster.Others(victim).ToList().ForEach(other => cut(victim, other)),
-                () => network.Heal(run.Cluster.Nodes)
-            );
-        }
-
-        await FinishAsync(run);
     }
 
     [LongFact]
@@ -76,7 +83,7 @@ public sealed class ComebackTests
             null,
             TestContext.Current.CancellationToken
         );
-        var pauses = await PauseInTurnAsync(run);
+        var outages = await PauseInTurnAsync(run);
         await FinishAsync(run);
 
         // A request at the paused node itself waits in its kernel.
@@ -84,11 +91,7 @@ public sealed class ComebackTests
             .History.Operations.Where(operation =>
                 operation.Outcome is OperationOutcome.Applied or OperationOutcome.ConditionFailed
             )
-            .Where(operation =>
-                !pauses.Exists(pause =>
-                    pause.Node == operation.Node && operation.Invoked < pause.To && operation.Returned > pause.From
-                )
-            )
+            .Where(operation => !outages.WasPaused(operation.Node, operation.Invoked, operation.Returned))
             .MaxBy(operation =>
                 operation.Returned - operation.Invoked - run.StalledBetween(operation.Invoked, operation.Returned)
             )!;
@@ -116,18 +119,14 @@ public sealed class ComebackTests
             () => load.Requests.Count(request => request is { Kind: "saga wait", Answer.IsDone: true }) >= WarmSagas,
             "no saga ends"
         );
-        var pauses = await PauseInTurnAsync(run);
+        var outages = await PauseInTurnAsync(run);
         await load.StopAsync();
         await FinishAsync(run);
 
         TimeSpan Waited(TimedRequest request) =>
             request.Returned - request.Invoked - run.StalledBetween(request.Invoked, request.Returned);
         var kinds = load
-            .Requests.Where(request =>
-                !pauses.Exists(pause =>
-                    pause.Node == request.Node && request.Invoked < pause.To && request.Returned > pause.From
-                )
-            )
+            .Requests.Where(request => !outages.WasPaused(request.Node, request.Invoked, request.Returned))
             .GroupBy(request => request.Kind)
             .Select(kind => (Slowest: kind.MaxBy(Waited)!, All: kind.ToList()))
             .OrderBy(kind => Waited(kind.Slowest))
@@ -153,85 +152,28 @@ public sealed class ComebackTests
         Promised.Within(LongestWait, Waited(kinds[^1].Slowest), kinds[^1].Slowest.Kind);
     }
 
-    /// <summary>
-    /// The third node vouches for both, so neither is declared dead. Only a time can show a connection that TCP keeps
-    /// silent.
-    /// </summary>
-    [LongFact]
-    public async Task Two_nodes_that_were_cut_off_from_each_other_talk_again_soon()
+    internal static NamespaceNetwork NewNetwork()
     {
-        var network = CutNetworkTests.NewNetwork();
-        await using var run = await FaultRun.StartAsync(
-            new WorkloadOptions(),
-            network,
-            null,
-            TestContext.Current.CancellationToken
-        );
-        network.Cut(run.Cluster.Nodes[0], run.Cluster.Nodes[1]);
-        await run.LoadAsync(BetweenRetransmissions);
-        network.Heal(run.Cluster.Nodes);
-        // As the first node sees it, which has to ask the second.
-        await run.WholeAgainAsync("the link is back", ServesAgainWithin);
+        var reason = NamespaceNetwork.WhyNot();
+        Assert.SkipWhen(reason is not null, reason ?? "");
+        return NamespaceNetwork.Create(FaultRun.Nodes);
+    }
+
+    private static async Task RunAsync(WorkloadOptions load, INodeNetwork network, params Func<Outages, Task>[] faults)
+    {
+        await using var run = await FaultRun.StartAsync(load, network, null, TestContext.Current.CancellationToken);
+        var outages = new Outages(run);
+        foreach (var round in run.Rounds(few: faults.Length))
+            await faults[(round - 1) % faults.Length](outages);
         await FinishAsync(run);
     }
 
-    private static async Task<List<(string Node, TimeSpan From, TimeSpan To)>> PauseInTurnAsync(FaultRun run)
+    private static async Task<Outages> PauseInTurnAsync(FaultRun run)
     {
-        var pauses = new List<(string Node, TimeSpan From, TimeSpan To)>();
-        foreach (var round in run.Rounds(few: 1))
-        {
-            // A keyspace that was created while a node was away has no majority to spare until that node has its
-            // replicas.
-            Assert.True(
-                await run.Cluster.SeesHealthyAsync(TestContext.Current.CancellationToken),
-                "a range stays unhealthy"
-            );
-            var victim =
-                round == 1
-                    ? await run.Cluster.LeaderAsync(TestContext.Current.CancellationToken)
-                    : run.Cluster.Nodes[round % FaultRun.Nodes];
-            var (from, to) = await AwayAsync(run, victim, "is paused", victim.Pause, victim.Resume);
-            Report.Say($"{victim.Name} was paused from {from.TotalSeconds:0.0} s to {to.TotalSeconds:0.0} s");
-            pauses.Add((victim.Name, from, to));
-        }
-
-        return pauses;
-    }
-
-    /// <returns>When the fault began and ended.</returns>
-    private static async Task<(TimeSpan From, TimeSpan To)> AwayAsync(
-        FaultRun run,
-        ClusterNode victim,
-        string what,
-        Action begin,
-        Action end
-    )
-    {
-        what = $"{victim.Name} {what}";
-        var comebacks = victim.Comebacks;
-        var from = run.History.Now;
-        begin();
-        try
-        {
-            await run.WritesAgainAsync(what, run.History.Now, run.Cluster.Others(victim), OthersAnswerWithin);
-            Assert.True(
-                await run.Cluster.SeesDeadAsync(victim, TestContext.Current.CancellationToken),
-                $"{what}, and is not declared dead"
-            );
-            Report.Say($"{what}: declared dead after {(run.History.Now - from).TotalMilliseconds:0} ms");
-            await run.UntilAsync(() => run.History.Now - from >= AwayFor, "the fault does not end");
-        }
-        finally
-        {
-            end();
-        }
-
-        var to = run.History.Now;
-        await run.UntilAsync(() => victim.Comebacks > comebacks, $"{victim.Name} does not say that it is back");
-        // Not before: the old silo may still forward a write.
-        await run.WritesAgainAsync($"{victim.Name} returns", to, [victim], ServesAgainWithin);
-        await run.WholeAgainAsync($"{victim.Name} is back");
-        return (from, to);
+        var outages = new Outages(run);
+        foreach (var _ in run.Rounds(few: 1))
+            await outages.PauseUntilDeadAsync();
+        return outages;
     }
 
     /// <summary>Nothing here starts a process again, so one that had ended would fail the audit.</summary>

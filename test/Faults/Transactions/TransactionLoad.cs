@@ -199,6 +199,7 @@ internal sealed class TransactionLoad : IAsyncDisposable
         var node = client;
         while (!IsStopping)
         {
+            await StartingNodes.GiveWayAsync();
             if (!await operate(node, random))
             {
                 node++;
