@@ -51,8 +51,12 @@ internal sealed class RangeDamage(
 
         // First, so that no crash skips it. The sweep cannot read the damaged rows, so it waits until they are gone.
         if (SystemKeyspaces.HasLeases(present.Range.Keyspace))
-            await meta.UpdateAsync(
-                now => SweepRow.ForAllKeyspaces(now, nodes.NewId().ToString("N")),
+            await requests.RepeatAsync(
+                () =>
+                    meta.UpdateAsync(
+                        now => SweepRow.ForAllKeyspaces(now, nodes.NewId().ToString("N")),
+                        cancellationToken
+                    ),
                 cancellationToken
             );
         if (await OrderAsync(decider.Node, id, [.. present.Gaps.Select(lost => lost.Gap)]) is { } failure)
