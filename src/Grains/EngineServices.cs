@@ -64,6 +64,7 @@ internal static class EngineServices
         services.Offer(node => node.Requests.Outcomes);
         services.Offer(node => node.Requests.Memories);
         services.Offer(node => node.Requests.SystemTransactions);
+        services.Offer(node => node.Requests.Participant);
         services.Offer(node => node.Requests.LeaseRanges);
         services.Offer(node => node.Requests.OneRequest);
         services.Offer(node => node.Moves.Room);

@@ -22,7 +22,7 @@ public sealed class ControlTests
 
     [Theory]
     [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
-    [InlineData(nameof(ControlFaults.CountSeconds), 9, "a paused node suspects")]
+    [InlineData(nameof(ControlFaults.CountSeconds), 17, "a paused node suspects")]
     [InlineData(nameof(ControlFaults.NeverStepDown), 2, "does not serve within")]
     [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 2, "does not serve within")]
     [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]

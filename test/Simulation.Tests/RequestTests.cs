@@ -1,4 +1,5 @@
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Simulation.Core;
@@ -29,9 +30,18 @@ public sealed class RequestTests
     [InlineData(nameof(RoutingFaults.FollowOneHalf), 25, "it has not given")]
     [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 52, "linearizability")]
     [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 1, "the end of all leased keys")]
+    [InlineData(nameof(ParticipantFaults.DoAgain), 1, "takes effect twice")]
+    [InlineData(nameof(ParticipantFaults.DoAfterUndo), 1, "outlives its undo")]
+    [InlineData(nameof(ParticipantFaults.ForgetUnknown), 2, "all calls deny")]
     public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {
-        Type[] lists = [typeof(RoutingFaults), typeof(CoordinatorFaults), typeof(LeaseFaults)];
+        Type[] lists =
+        [
+            typeof(RoutingFaults),
+            typeof(CoordinatorFaults),
+            typeof(LeaseFaults),
+            typeof(ParticipantFaults),
+        ];
         var list = lists.Single(each => DeliberateErrors.NamesIn(each).Contains(error));
         using var made = DeliberateErrors.Make(list, error);
         SeedSearch.Notices(

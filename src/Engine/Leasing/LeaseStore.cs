@@ -22,6 +22,7 @@ internal sealed class LeaseStore(
     CatalogCache meta,
     MemoryGuard memory,
     CoordinatorContext clients,
+    int maxKeys,
     TimeProvider time
 ) : ILeaseStore
 {
@@ -29,7 +30,7 @@ internal sealed class LeaseStore(
     private readonly LeasedWrites _writes = new(
         ranges,
         LeaseHomes.KeyspaceOf,
-        LeaseLimits.MaxKeys,
+        maxKeys,
         () => meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false,
         time
     );

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Outcomes;
 /// Transactions of the database itself: as <see cref="ITransactionStore.TransactAsync"/>, and into system keyspaces
 /// too. Their ids are signed, because a client gets one with an unknown outcome, and asks for it.
 /// </summary>
-internal class SystemTransactions(
+internal sealed class SystemTransactions(
     CoordinatorContext context,
     CatalogCache meta,
     RangeRouter router,
@@ -20,7 +20,7 @@ internal class SystemTransactions(
     private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, meta, router, onAnswered);
 
     /// <inheritdoc cref="ITransactionStore.TransactAsync"/>
-    public virtual ValueTask<TransactResult> TransactAsync(
+    public ValueTask<TransactResult> TransactAsync(
         TransactRequest request,
         TimeSpan timeout,
         CancellationToken cancellationToken

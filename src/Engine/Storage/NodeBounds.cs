@@ -3,6 +3,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Engine.Storage;
 
@@ -25,6 +26,9 @@ internal sealed record NodeBounds
 
     /// <inheritdoc cref="CatalogCache.MaxScannedRows"/>
     public int MaxScannedCatalogRows { get; init; } = CatalogCache.DefaultMaxScannedRows;
+
+    /// <summary>The keys that one lease may have.</summary>
+    public int MaxLeaseKeys { get; init; } = LeaseLimits.MaxKeys;
 
     public TimeSpan PauseBetweenReopenings { get; init; } = ReplicaLife.DefaultReopeningPause;
 

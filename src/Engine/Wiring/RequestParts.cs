@@ -4,13 +4,14 @@ using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Leasing;
 using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Access;
 
 namespace GrainDb.Engine.Wiring;
 
-/// <summary>What a node does for its callers: strong keys, feeds, transactions and leases.</summary>
+/// <summary>What a node does for its callers: strong keys, feeds, transactions, leases and steps of sagas.</summary>
 internal sealed class RequestParts : IDisposable
 {
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
@@ -43,9 +44,10 @@ internal sealed class RequestParts : IDisposable
         Memories = new(leaders);
         SystemTransactions = new(Context, view, router, host.OnTransactionAnswered);
 
+        Participant = new(SystemTransactions, time, Context.Jitter);
         LeaseRanges = new LeaseRanges(Keys, SystemTransactions, view, router);
         var homes = new LeaseHomes(host.Settings, view, nodes, control.Keyspaces, time);
-        Leases = new(LeaseRanges, Refusals, homes, view, replicas.Memory, Context, time);
+        Leases = new(LeaseRanges, Refusals, homes, view, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
         LeaseDirectory = new(LeaseRanges, view, time);
         OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
     }
@@ -75,6 +77,8 @@ internal sealed class RequestParts : IDisposable
     public LeaderMemories Memories { get; }
 
     public SystemTransactions SystemTransactions { get; }
+
+    public Participant Participant { get; }
 
     public ILeaseRanges LeaseRanges { get; }
 

@@ -1,5 +1,4 @@
 using GrainDb.Grains.Sagas;
-using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Orders;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -10,7 +9,6 @@ internal static class OrderParts
 {
     public static void AddOrders(this IServiceCollection services)
     {
-        services.AddSingleton<Participant>();
         services.AddSingleton<ISagaService, InventoryService>();
         services.AddSingleton<ISagaService, PaymentService>();
         services.AddSingleton<ISagaService, ShippingService>();

@@ -1,7 +1,7 @@
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas;
-using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 

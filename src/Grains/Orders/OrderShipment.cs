@@ -1,6 +1,6 @@
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
 

@@ -1,8 +1,7 @@
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Sagas;
-using GrainDb.Grains.Sagas.Participants;
 
 namespace GrainDb.Grains.Orders;
 

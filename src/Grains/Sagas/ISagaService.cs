@@ -1,50 +1,10 @@
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Grains.Sagas;
-
-/// <summary>
-/// One call of a service for a step of a saga. Everything except the attempt is the same over all attempts, nodes and
-/// restarts.
-/// </summary>
-/// <param name="Saga">The saga.</param>
-/// <param name="Step">The step. <c>{saga}/{step}</c> identifies the effect.</param>
-/// <param name="Action">The step's action, or its compensation.</param>
-/// <param name="IsUndo">Whether the call undoes the step.</param>
-/// <param name="Input">The step's input, also for a compensation.</param>
-/// <param name="Attempt">The number of this attempt, from 1, for logs.</param>
-/// <param name="Timeout">How long the attempt may take.</param>
-internal sealed record SagaCall(
-    string Saga,
-    string Step,
-    string Action,
-    bool IsUndo,
-    JsonElement Input,
-    int Attempt,
-    TimeSpan Timeout
-)
-{
-    /// <summary>When the saga was started. It distinguishes the saga from an earlier one with the same id.</summary>
-    public DateTimeOffset StartedAt { get; init; }
-
-    /// <summary>The action that this call undoes, or null. Several actions can have the same compensation.</summary>
-    public string? Undoes { get; init; }
-
-    /// <summary>What an external service recognizes all attempts by.</summary>
-    public string IdempotencyKey => $"{Saga}/{Step}/{(IsUndo ? "undo" : "do")}";
-
-    /// <summary>
-    /// The answer of a node that cannot make this call. During a deployment other nodes can, and soon this one.
-    /// </summary>
-    public SagaCallResult MissingOn(string node, string service) =>
-        new(
-            SagaCallStatus.Transient,
-            default,
-            $"step '{Step}': node {node} has no action '{Action}' of service '{service}'"
-        );
-}
 
 /// <summary>
 /// Carries out steps of sagas. Calls may be repeated, late or out of order. The service makes one effect of them by the
@@ -80,7 +40,7 @@ internal interface ISagaService
     Task<string?> SettleAsync(SagaCall call, bool isDone, JsonElement output, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Deletes the effect records of at most <see cref="Participants.Participant.MaxForgottenAtOnce"/> steps. Their
+    /// Deletes the effect records of at most <see cref="Participant.MaxForgottenAtOnce"/> steps. Their
     /// sagas ended before the retention began, so no call can need the records. Records written after
     /// <paramref name="cutoff"/> stay. Returns null once the records are durably deleted.
     /// </summary>

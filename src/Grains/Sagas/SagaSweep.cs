@@ -1,6 +1,7 @@
 using System.Text.Json;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Participants;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Sagas.Http;

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
-using GrainDb.Grains.Sagas.Participants;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,16 +1,8 @@
-using System.Text;
 using System.Text.Json;
 using CsCheck;
-using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Outcomes;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
-using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Orders;
-using GrainDb.Grains.Sagas.Participants;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Cluster.Tests.Orders;
 
@@ -65,45 +57,6 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                 (await cluster.StockAsync(sku), string.Join(' ', sequence))
             );
         }
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_participant_that_keeps_no_records_or_acts_after_its_undo_is_noticed(bool keepsRecords)
-    {
-        var broken = new InventoryService(
-            new Participant(new SpoiledTransactions(cluster.Nodes, keepsRecords), TimeProvider.System)
-        );
-        var sku = cluster.NewName("article");
-        await cluster.SetStockAsync(sku, Stock);
-        var isNoticed = false;
-        foreach (
-            var sequence in new Happening[][]
-            {
-                [Happening.Do, Happening.Do],
-                [Happening.Undo, Happening.Do],
-                [Happening.Do, Happening.Undo, Happening.Undo],
-            }
-        )
-        {
-            var (saga, model, before) = (cluster.NewName("saga"), new StepModel(), await cluster.StockAsync(sku));
-            foreach (var happening in sequence)
-            {
-                var call = OrderCluster.Call(
-                    happening == Happening.Undo ? InventoryService.Release : InventoryService.Reserve,
-                    saga,
-                    happening == Happening.Undo,
-                    new { lines = new[] { new { sku, quantity = Taken } } }
-                );
-                await broken.CallAsync(call, TestContext.Current.CancellationToken);
-                model.Happen(happening);
-            }
-
-            isNoticed |= before - await cluster.StockAsync(sku) != (model.HasEffect ? Taken : 0);
-        }
-
-        Assert.True(isNoticed, "nobody noticed");
     }
 
     [Fact]
@@ -262,42 +215,5 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
                 TestContext.Current.CancellationToken
             );
         return refusal is null ? Told.Settled : Told.Refused;
-    }
-
-    /// <summary>
-    /// Leaves a part of a participant's transactions out: its records, or the check that no undo came before a way
-    /// forward.
-    /// </summary>
-    private sealed class SpoiledTransactions(GrainDbCluster nodes, bool keepsRecords)
-        : SystemTransactions(
-            nodes.Service<CoordinatorContext>(0),
-            nodes.Service<CatalogCache>(0),
-            nodes.Service<RangeRouter>(0),
-            TransactionInstruments.Answered
-        )
-    {
-        public override ValueTask<TransactResult> TransactAsync(
-            TransactRequest request,
-            TimeSpan timeout,
-            CancellationToken cancellationToken
-        )
-        {
-            var isUndo = request.Writes.Any(write => IsRecord(write.Write.Key, "/undo"));
-            var spoiled =
-                !keepsRecords
-                    ? request with
-                    {
-                        Writes = [.. request.Writes.Where(write => !IsRecord(write.Write.Key, ""))],
-                    }
-                : isUndo ? request
-                : request with { Checks = [.. request.Checks.Where(check => !IsRecord(check.Key, "/undo"))] };
-            return base.TransactAsync(spoiled, timeout, cancellationToken);
-        }
-
-        private static bool IsRecord(ReadOnlyMemory<byte> key, string end)
-        {
-            var text = Encoding.ASCII.GetString(key.Span);
-            return text.StartsWith("effect/", StringComparison.Ordinal) && text.EndsWith(end, StringComparison.Ordinal);
-        }
     }
 }

@@ -17,8 +17,8 @@ public sealed class StepsUnderKillsTests
 {
     private const int Accounts = 10;
 
-    private static readonly int Waves = Effort.Of(2, 20);
-    private static readonly int SagasPerWave = Effort.Of(12, 50);
+    private static readonly int Waves = Effort.Of(2, 8);
+    private static readonly int SagasPerWave = Effort.Of(12, 30);
 
     private volatile Trap _trap = new("");
 

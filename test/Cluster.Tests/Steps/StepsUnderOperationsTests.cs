@@ -62,8 +62,18 @@ public sealed class StepsUnderOperationsTests : IAsyncDisposable
         // A log refuses a write only when it needs a new segment. That of a new range is small.
         for (var node = 0; node < Cluster.Nodes.Count; node++)
             Cluster.SetFreeBytes(node, 0);
-        foreach (var bytes in new[] { 100_000, 10_000, 1000, 100, 0 })
-            await Cluster.UntilAsync(() => IsRefusedAsync(bytes));
+
+        // A full leader hands over to a voter that has not refused yet. That ends when both followers have.
+        var range = $"GET /v1/ranges/{await RangeOfAsync("small")}";
+        await Cluster.UntilAsync(async () =>
+            await IsRefusedAsync(100_000)
+            && await SendAsync(First, range, 200) is var found
+            && found.TryGetProperty("leader", out var leader)
+            && found
+                .GetProperty("replicas")
+                .EnumerateArray()
+                .All(replica => Text(replica, "state") == "readOnly" || Text(replica, "node") == leader.GetString())
+        );
         _goesOn.SetResult();
         Assert.True(await IsRefusedAsync(0));
 

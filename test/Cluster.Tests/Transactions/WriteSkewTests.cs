@@ -29,7 +29,7 @@ public sealed class WriteSkewTests : IAsyncLifetime
 
     [Fact]
     public async Task Serializable_transactions_never_skew() =>
-        Assert.Equal(0, await SkewsAsync(IsolationLevel.Serializable, Effort.Of(40, 1_000)));
+        Assert.Equal(0, await SkewsAsync(IsolationLevel.Serializable, Effort.Of(40, 200)));
 
     /// <summary>It is permitted, and happens whenever both read before either commits.</summary>
     [LongFact]

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Keys;
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -13,9 +13,8 @@ namespace GrainDb.Engine.Tests.Keys;
 /// <summary>Scans over ranges on nodes whose clocks differ by almost the largest offset.</summary>
 public sealed class ScanPlanTests
 {
-    private const int Seeds = 20;
+    private static readonly int Seeds = Effort.Of(4, 20);
 
-    private static readonly TimeSpan ClockSpread = TimeSpan.FromMilliseconds(124);
     private static readonly string[] Keys = ["a", "b", "c", "k", "l", "x", "y", "z"];
 
     [Theory]
@@ -41,11 +40,13 @@ public sealed class ScanPlanTests
     [Fact]
     public void A_scan_of_one_page_asks_no_clock()
     {
-        var cluster = Filled(seed: 1, "ordered");
-        var node = cluster.NewNode("reader");
+        using var cluster = Filled(seed: 1, "ordered");
+        var node = cluster.NextNode();
         var context = node.Context with { ReadClocks = () => throw new InvalidOperationException("asked") };
 
-        var page = cluster.Run(node, () => ReadAsync("ordered", Query(limit: 100), context, new Leaders(node)));
+        var page = cluster.Run(node, () =>
+            ReadAsync(cluster.MapOf("ordered"), Query(limit: 100), context, new Leaders(node))
+        );
 
         Assert.Equal((Keys.Length, null), (page.Items.Count, page.ResumeKey));
     }
@@ -54,13 +55,14 @@ public sealed class ScanPlanTests
     public async Task The_leader_chooses_the_snapshot_of_an_interval_in_its_range()
     {
         var leader = new PagingLeader();
-        var context = new ModelCluster(seed: 1).NewNode("reader").Context with
+        using var cluster = new TransactionCluster(seed: 1);
+        var context = cluster.NextNode().Context with
         {
             ReadClocks = () => throw new InvalidOperationException("asked"),
         };
         var query = Query(limit: 1) with { Start = "h"u8.ToArray(), End = "p"u8.ToArray() };
 
-        var page = await ReadAsync("ordered", query, context, leader);
+        var page = await ReadAsync(cluster.MapOf("ordered"), query, context, leader);
 
         Assert.Equal([Timestamp.Zero], leader.Presents);
         Assert.Equal(PagingLeader.Present, page.ReadTimestamp);
@@ -68,27 +70,27 @@ public sealed class ScanPlanTests
 
     private static bool MissesAWrite(int seed, string keyspace, bool reverse, bool hearsClocks)
     {
-        var cluster = Filled(seed, keyspace);
-        var node = cluster.NewNode("reader");
+        using var cluster = Filled(seed, keyspace);
+        var node = cluster.NextNode();
         var context = hearsClocks
             ? node.Context
             : node.Context with
             {
                 ReadClocks = () => Task.FromResult<Timestamp?>(null),
             };
+
+        // Until the old values are certain to every clock. The first page then has no reason to move.
+        cluster.World.RunUntil(() => false, TimeSpan.FromSeconds(1));
+        var ranges = cluster.MapOf(keyspace).Ranges;
+        var last = (reverse ? ranges[0] : ranges[^1]).Id;
+        foreach (var key in Keys.Where(key => cluster.RangeOf(keyspace, key).Id == last))
+            cluster.Put(keyspace, key, "new");
         var rows = cluster.Run(node, async () =>
         {
-            // Until the old values are certain to every clock. The first page then has no reason to move.
-            await Task.Delay(TimeSpan.FromSeconds(1), node.Time);
-            var ranges = ModelKeyspace.Find(keyspace)!.Ranges;
-            var last = (reverse ? ranges[0] : ranges[^1]).Id;
-            foreach (var key in Keys.Where(key => cluster.RangeOf(keyspace, key).Descriptor.Id == last))
-                cluster.Put(keyspace, key, "new");
-
             var (query, found) = (Query(limit: 1) with { Reverse = reverse }, new List<ScanItem>());
             do
             {
-                var page = await ReadAsync(keyspace, query, context, new Leaders(node));
+                var page = await ReadAsync(cluster.MapOf(keyspace), query, context, new Leaders(node));
                 Assert.Null(page.Failure);
                 found.AddRange(page.Items);
                 query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
@@ -103,9 +105,9 @@ public sealed class ScanPlanTests
         );
     }
 
-    private static ModelCluster Filled(int seed, string keyspace)
+    private static TransactionCluster Filled(int seed, string keyspace)
     {
-        var cluster = new ModelCluster(seed, ClockSpread);
+        var cluster = new TransactionCluster(seed, hasSkew: true);
         foreach (var key in Keys)
             cluster.Put(keyspace, key, "old");
         return cluster;
@@ -115,21 +117,17 @@ public sealed class ScanPlanTests
         new(default, End: null, Timestamp.Zero, limit, Reverse: false, KeysOnly: false, ResumeKey: null);
 
     private static Task<ScanResult> ReadAsync(
-        string keyspace,
+        KeyspaceMap map,
         ScanQuery query,
         CoordinatorContext context,
         IRangeScans ranges
-    )
-    {
-        var routes = ModelKeyspace.Find(keyspace)!;
-        var map = new KeyspaceMap(new(routes.Keyspace, KeyspaceState.Active), routes.Ranges);
-        return new ScanPlan(map, query, ReadConsistency.Linearizable, context, ranges)
+    ) =>
+        new ScanPlan(map, query, ReadConsistency.Linearizable, context, ranges)
             .RunAsync(CancellationToken.None)
             .AsTask();
-    }
 
-    /// <summary>The model's ranges, which need a reader also where nothing is uncertain.</summary>
-    private sealed class Leaders(ModelNode node) : IRangeScans
+    /// <summary>Reaches the leaders as a transaction does, which always names a reader.</summary>
+    private sealed class Leaders(CoordinatingNode node) : IRangeScans
     {
         public ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request, Timestamp present)
         {

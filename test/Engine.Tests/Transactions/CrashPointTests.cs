@@ -1,4 +1,4 @@
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
@@ -19,12 +19,17 @@ public sealed class CrashPointTests
         for (var calls = 1; ; calls++)
         {
             Assert.True(calls < MostCalls, "the coordinator never came to its end");
-            var (cluster, transaction, isFinished) = RunUntil(calls);
+            using var cluster = new TransactionCluster(seed: 1);
+            var (transaction, isFinished) = RunUntil(cluster, calls);
             Assert.True(cluster.Quiesce(), $"{calls} calls: intents stay");
             Assert.Empty(
                 HistoryCheck.Violations(cluster, [transaction]).Select(violation => $"{calls} calls: {violation}")
             );
-            if (cluster.VersionsOf(transaction.Id).Any())
+            var isCommitted = cluster.VersionsOf(transaction.Id).Any();
+
+            // A client that was not answered learns the outcome from the anchor.
+            Assert.Equal(isCommitted, cluster.CommitOf(transaction.Id) is not null);
+            if (isCommitted)
                 committed++;
             else
                 aborted++;
@@ -36,26 +41,9 @@ public sealed class CrashPointTests
         Assert.True(committed >= 3 && aborted >= 3, $"{committed} committed, {aborted} aborted");
     }
 
-    [Fact]
-    public void A_client_that_was_not_answered_learns_the_outcome_from_the_anchor()
+    private static (ObservedTransaction Transaction, bool IsFinished) RunUntil(TransactionCluster cluster, int calls)
     {
-        for (var calls = 1; ; calls++)
-        {
-            var (cluster, transaction, isFinished) = RunUntil(calls);
-            Assert.True(cluster.Quiesce());
-            var isCommitted = cluster.VersionsOf(transaction.Id).Any();
-
-            // No commit means that it never came to a decision, and after the deadline, that it never will.
-            Assert.Equal(isCommitted, cluster.CommitOf(transaction.Id) is not null);
-            if (isFinished)
-                return;
-        }
-    }
-
-    private static (ModelCluster Cluster, ObservedTransaction Transaction, bool IsFinished) RunUntil(int calls)
-    {
-        var cluster = new ModelCluster(seed: 1);
-        var node = cluster.NewNode("c");
+        var node = cluster.NextNode();
         node.Reach.CallsLeft = calls;
         var one = new ObservedTransaction(node.Begin(IsolationLevel.Serializable), IsolationLevel.Serializable, 0);
         var isFinished = false;
@@ -72,6 +60,6 @@ public sealed class CrashPointTests
             () => !node.Process.IsAlive || (isFinished && !cluster.IsUnfinished),
             TimeSpan.FromSeconds(10)
         );
-        return (cluster, one, node.Process.IsAlive);
+        return (one, node.Process.IsAlive);
     }
 }

@@ -1,5 +1,4 @@
-using System.Text;
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -11,14 +10,16 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// <summary>
 /// A transaction that names no isolation gets the strictest that a keyspace which it touches has as its default.
 /// </summary>
-public sealed class DefaultIsolationTests
+public sealed class DefaultIsolationTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public DefaultIsolationTests() => _node = _cluster.NewNode("c");
+    public DefaultIsolationTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Theory]
     [InlineData(null, "ordered", "ordered", false)]
@@ -88,12 +89,12 @@ public sealed class DefaultIsolationTests
 
         // The range that was read stands prepared, and locked, while the written one commits.
         Assert.Equal(
-            [ModelKeyspace.Strict.Ranges[0].Id],
-            _cluster.RangeOf("ordered", "a").Unsettled[result!.Transaction].Others
+            [_cluster.RangeOf("strict", "read").Id],
+            Assert.Single(_cluster.StateOf(_cluster.RangeOf("ordered", "a")).Unsettled.ByAge).Others
         );
         Assert.True(_cluster.Quiesce());
-        var record = Assert.Single(_cluster.VersionsOf(result.Transaction));
-        Assert.Equal("a", Encoding.UTF8.GetString(record.Key));
+        var record = Assert.Single(_cluster.VersionsOf(result!.Transaction));
+        Assert.Equal("a", record.Key);
     }
 
     private T Run<T>(Func<Task<T>> work) => _cluster.Run(_node, work);

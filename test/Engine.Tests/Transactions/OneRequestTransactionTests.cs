@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -9,12 +9,14 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-public sealed class OneRequestTransactionTests
+public sealed class OneRequestTransactionTests : IDisposable
 {
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public OneRequestTransactionTests() => _node = _cluster.NewNode("c");
+    public OneRequestTransactionTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Fact]
     public void Everything_is_read_and_written_at_once()
@@ -119,13 +121,13 @@ public sealed class OneRequestTransactionTests
     [InlineData(3)]
     public void Increments_that_race_are_all_counted_once(int seed)
     {
-        var cluster = new ModelCluster(seed, clockSpread: TimeSpan.FromMilliseconds(100));
-        cluster.Network.Faults = RandomHistory.Bad;
+        using var cluster = new TransactionCluster(seed, hasSkew: true);
+        cluster.Network.Faults = TransactionCluster.BadLinks;
         var (running, counted) = (6, 0L);
         var unknown = new List<TransactionId>();
         for (var client = 0; client < 6; client++)
         {
-            var node = cluster.NewNode($"c{client}");
+            var node = cluster.NextNode();
             node.Process.Start(async () =>
             {
                 for (var i = 0; i < 10; i++)
@@ -157,15 +159,15 @@ public sealed class OneRequestTransactionTests
     public void A_check_holds_at_the_commit_also_where_its_key_is_read_besides()
     {
         var both = 0;
-        for (var seed = 1; seed <= 20; seed++)
+        var cluster = _cluster;
+        for (var round = 0; round < 20; round++)
         {
-            var cluster = new ModelCluster(seed);
             cluster.Put("ordered", "a", "1");
             cluster.Put("ordered", "x", "1");
             var results = new List<TransactResult>();
             foreach (var (read, written) in new[] { ("a", "x"), ("x", "a") })
             {
-                var node = cluster.NewNode($"c{read}");
+                var node = cluster.NextNode();
                 var request = new TransactRequest
                 {
                     Isolation = IsolationLevel.Snapshot,
@@ -222,7 +224,7 @@ public sealed class OneRequestTransactionTests
     [InlineData(3)]
     public void Repetitions_that_race_over_several_ranges_have_one_effect_and_equal_answers(int seed)
     {
-        var cluster = new ModelCluster(seed, clockSpread: TimeSpan.FromMilliseconds(100));
+        using var cluster = new TransactionCluster(seed, hasSkew: true);
         var request = new TransactRequest
         {
             Writes = [Increment("a", 1), Increment("x", 1)],
@@ -231,7 +233,7 @@ public sealed class OneRequestTransactionTests
         var results = new List<TransactResult>();
         for (var client = 0; client < 10; client++)
         {
-            var node = cluster.NewNode($"c{client}");
+            var node = cluster.NextNode();
             node.Process.Start(async () =>
                 results.Add(
                     await new OneRequestTransaction(node.Context, request).RunAsync(
@@ -283,10 +285,9 @@ public sealed class OneRequestTransactionTests
     public void A_counter_that_expires_while_it_is_incremented_is_kept_or_begins_anew(string counter, string other)
     {
         var sums = new HashSet<long?>();
+        var (cluster, node) = (_cluster, _node);
         for (var life = 1; life <= 40; life++)
         {
-            var cluster = new ModelCluster(seed: life);
-            var node = cluster.NewNode("c");
             cluster.Put("ordered", counter, "5", TimeSpan.FromMilliseconds(life));
             var one = new OneRequestTransaction(
                 node.Context,
@@ -300,7 +301,7 @@ public sealed class OneRequestTransactionTests
             Assert.Null(result.Failure);
             Assert.True(cluster.Quiesce());
             Assert.True(
-                cluster.Versions("ordered", counter)[^1].IsLiveAt(result.CommitTimestamp),
+                cluster.Versions("ordered", counter)[^1].Stored.IsLiveAt(result.CommitTimestamp),
                 $"expires after {life} ms"
             );
             sums.Add(result.Increments[0]);
@@ -314,7 +315,10 @@ public sealed class OneRequestTransactionTests
     {
         _cluster.Put("ordered", "a", "1");
         _cluster.Put("ordered", "x", "1");
-        var at = _node.Begin().ReadTimestamp;
+        var at = Timestamp.Later(
+            _cluster.Versions("ordered", "a")[0].Commit,
+            _cluster.Versions("ordered", "x")[0].Commit
+        );
         _cluster.World.RunUntil(() => false, TimeSpan.FromMilliseconds(10));
         _cluster.Put("ordered", "a", "2");
 

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -15,11 +15,8 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// </summary>
 public sealed class ReadOnlyTransactionTests
 {
-    private const int Seeds = 20;
+    private static readonly int Seeds = Effort.Of(3, 20);
     private const int Reads = 15;
-
-    /// <summary>Either way: two clocks differ by twice as much at most.</summary>
-    private static readonly TimeSpan ClockSpread = TimeSpan.FromMilliseconds(124);
 
     private static readonly string[] Keys = ["a", "k", "x"];
 
@@ -44,7 +41,7 @@ public sealed class ReadOnlyTransactionTests
             var (failures, violations) = Run(
                 seed,
                 node => node.BeginReadOnlyAsync(IsolationLevel.Serializable),
-                RandomHistory.Bad
+                TransactionCluster.BadLinks
             );
             Assert.DoesNotContain(failures, failure => failure.Code != ErrorCode.Unavailable);
             Assert.True(violations.Count == 0, $"seed {seed}: {string.Join('\n', violations)}");
@@ -58,8 +55,8 @@ public sealed class ReadOnlyTransactionTests
     [Fact]
     public void A_node_whose_clock_is_off_puts_no_snapshot_out_of_reach()
     {
-        var cluster = new ModelCluster(seed: 1);
-        var node = cluster.NewNode("reader");
+        using var cluster = new TransactionCluster(seed: 1);
+        var node = cluster.NextNode();
         var clock = node.Context.Clock;
         var reader = node with
         {
@@ -85,11 +82,11 @@ public sealed class ReadOnlyTransactionTests
 
     private static (List<Failure> Failures, IReadOnlyList<string> Violations) Run(
         int seed,
-        Func<ModelNode, Task<TransactionCoordinator>> begin,
+        Func<CoordinatingNode, Task<TransactionCoordinator>> begin,
         LinkFaults network
     )
     {
-        var cluster = new ModelCluster(seed, clockSpread: ClockSpread);
+        using var cluster = new TransactionCluster(seed, hasSkew: true);
         foreach (var key in Keys)
             cluster.Put("ordered", key, "0");
         cluster.Network.Faults = network;
@@ -98,7 +95,7 @@ public sealed class ReadOnlyTransactionTests
         var isReading = true;
         foreach (var key in Keys)
         {
-            var writer = cluster.NewNode($"writer of {key}");
+            var writer = cluster.NextNode();
             writer.Process.Start(async () =>
             {
                 while (isReading)
@@ -111,7 +108,7 @@ public sealed class ReadOnlyTransactionTests
             });
         }
 
-        var reader = cluster.NewNode("reader");
+        var reader = cluster.NextNode();
         cluster.Run(reader, async () =>
         {
             for (var i = 0; i < Reads; i++)
@@ -130,7 +127,7 @@ public sealed class ReadOnlyTransactionTests
             : (failures, ["something stays undecided"]);
     }
 
-    private static async Task<Failure?> ReadAsync(ModelCluster cluster, ObservedTransaction one)
+    private static async Task<Failure?> ReadAsync(TransactionCluster cluster, ObservedTransaction one)
     {
         foreach (var key in Keys)
         {

@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Tests.Ranges;
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -13,17 +13,19 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// <summary>
 /// Transactions when a region is cut off. Each writes key a in range 1 and key k in range 2. All times are virtual.
 /// </summary>
-public sealed class RegionTests
+public sealed class RegionTests : IDisposable
 {
     private static readonly RangeId First = new(1),
         Second = new(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10),
         AtOnce = TimeSpan.FromMilliseconds(250);
 
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public RegionTests() => _node = _cluster.NewNode("c");
+    public RegionTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Fact]
     public void An_id_names_its_region_also_with_an_owner_and_an_id_of_a_node_without_links_names_none()
@@ -118,7 +120,7 @@ public sealed class RegionTests
             ReadClocks = () =>
             {
                 asked++;
-                return _node.Reach.ReadClocksAsync();
+                return _node.Context.ReadClocks();
             },
         };
         var request = new TransactRequest
@@ -162,7 +164,7 @@ public sealed class RegionTests
         Assert.InRange(shown.Age, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3));
     }
 
-    private CommitResult Commit(ModelNode node) =>
+    private CommitResult Commit(CoordinatingNode node) =>
         _cluster.Run(
             node,
             async () =>

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
@@ -6,14 +6,16 @@ using Xunit;
 namespace GrainDb.Engine.Tests.Transactions;
 
 /// <summary>A delete reads its key to tell whether it existed. An expiry after that read is no conflict.</summary>
-public sealed class ReportedDeleteTests
+public sealed class ReportedDeleteTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public ReportedDeleteTests() => _node = _cluster.NewNode("c");
+    public ReportedDeleteTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Theory]
     [InlineData("a")]

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
@@ -10,14 +10,16 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// A client that was told that the outcome is unknown learns it soon, though the transaction touched one range alone
 /// and has no record.
 /// </summary>
-public sealed class SettlingTests
+public sealed class SettlingTests : IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);
 
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public SettlingTests() => _node = _cluster.NewNode("c");
+    public SettlingTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Fact]
     public void A_commit_that_never_arrived_is_aborted_and_cannot_happen_any_more()
@@ -138,11 +140,11 @@ public sealed class SettlingTests
 
     private void Make(Cut cut)
     {
-        var range = _cluster.RangeOf("ordered", "a").Node;
+        var range = _cluster.LeaderOf("ordered", "a").Name;
         if (cut == Cut.Requests)
-            _cluster.Network.Cut("c", range);
+            _cluster.Network.Cut(_node.Name, range);
         else
-            _cluster.Network.Cut(range, "c");
+            _cluster.Network.Cut(range, _node.Name);
     }
 
     private void Pass(TimeSpan time) => _cluster.World.RunUntil(() => false, time);

@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -8,14 +8,16 @@ using Xunit;
 
 namespace GrainDb.Engine.Tests.Transactions;
 
-public sealed class TransactionCoordinatorTests
+public sealed class TransactionCoordinatorTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private readonly ModelCluster _cluster = new(seed: 1);
-    private readonly ModelNode _node;
+    private readonly TransactionCluster _cluster = new(seed: 1);
+    private readonly CoordinatingNode _node;
 
-    public TransactionCoordinatorTests() => _node = _cluster.NewNode("c");
+    public TransactionCoordinatorTests() => _node = _cluster.NextNode();
+
+    public void Dispose() => _cluster.Dispose();
 
     [Fact]
     public void Own_writes_are_read_and_nobody_else_sees_them()
@@ -259,8 +261,7 @@ public sealed class TransactionCoordinatorTests
     {
         // The writer's clock is ahead: what it wrote before the transaction began lies above the snapshot.
         var one = _node.Begin();
-        var range = _cluster.RangeOf("ordered", "a");
-        range.Clock.TryReceive(one.ReadTimestamp.Add(TimeSpan.FromMilliseconds(100)));
+        _cluster.LeaderOf("ordered", "a").Timestamps.TryReceive(one.ReadTimestamp.Add(TimeSpan.FromMilliseconds(50)));
         _cluster.Put("ordered", "a", "1");
 
         Assert.Equal("1", Read(one, "ordered", "a"));
@@ -275,7 +276,9 @@ public sealed class TransactionCoordinatorTests
         Assert.Equal("0", Read(one, "ordered", "x"));
         foreach (var key in new[] { "a", "x" })
         {
-            _cluster.RangeOf("ordered", key).Clock.TryReceive(one.ReadTimestamp.Add(TimeSpan.FromMilliseconds(100)));
+            _cluster
+                .LeaderOf("ordered", key)
+                .Timestamps.TryReceive(one.ReadTimestamp.Add(TimeSpan.FromMilliseconds(50)));
             _cluster.Put("ordered", key, "1");
         }
 

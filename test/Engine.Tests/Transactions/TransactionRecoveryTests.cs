@@ -1,4 +1,4 @@
-using GrainDb.Engine.Tests.Transactions.Model;
+using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
@@ -10,15 +10,15 @@ namespace GrainDb.Engine.Tests.Transactions;
 public sealed class TransactionRecoveryTests
 {
     /// <summary>The node of the range of key a, which is the first to be written.</summary>
-    private const string Anchor = "n1";
+    private const string Anchor = "node2";
 
     [Fact]
     public void Who_reads_meets_all_or_nothing_soon_after_the_coordinator_is_lost()
     {
-        var cluster = new ModelCluster(seed: 1);
+        using var cluster = new TransactionCluster(seed: 1);
         Prepare(cluster).Node.Process.Die();
 
-        var reader = cluster.NewNode("reader");
+        var reader = cluster.NextNode();
         var started = cluster.World.Elapsed;
         var read = cluster.Run(reader, () =>
             reader.Begin().ReadAsync("ordered", "k"u8.ToArray(), TimeSpan.FromSeconds(10), default).AsTask()
@@ -35,9 +35,9 @@ public sealed class TransactionRecoveryTests
     public void A_slow_coordinator_finds_that_others_have_aborted_its_transaction(string? error, bool isViolated)
     {
         using var made = DeliberateErrors.Make(typeof(CoordinatorFaults), error);
-        var cluster = new ModelCluster(seed: 1);
-        var (_, one) = Prepare(cluster, TimeSpan.FromSeconds(30));
-        cluster.Network.Cut("c", Anchor);
+        using var cluster = new TransactionCluster(seed: 1);
+        var (node, one) = Prepare(cluster, TimeSpan.FromSeconds(30));
+        cluster.Network.Cut(node.Name, Anchor);
         cluster.World.RunUntil(() => false, TransactionLimits.PrepareTimeout + TimeSpan.FromSeconds(1));
         cluster.Network.Heal();
 
@@ -55,12 +55,12 @@ public sealed class TransactionRecoveryTests
     [Fact]
     public void A_decision_after_the_deadline_has_no_effect()
     {
-        var cluster = new ModelCluster(seed: 1);
+        using var cluster = new TransactionCluster(seed: 1);
         var (node, one) = Prepare(cluster, TransactionDeadline.Span * 2);
 
         // Nobody reaches the anchor before the deadline.
-        cluster.Network.Cut("n2", Anchor);
-        cluster.Network.Cut("c", Anchor);
+        cluster.Network.Cut(cluster.LeaderOf("ordered", "k").Name, Anchor);
+        cluster.Network.Cut(node.Name, Anchor);
         node.Process.Pause(TransactionDeadline.Span + TimeSpan.FromSeconds(2));
         cluster.World.RunUntil(() => false, TransactionDeadline.Span + TimeSpan.FromSeconds(1));
         cluster.Network.Heal();
@@ -75,9 +75,9 @@ public sealed class TransactionRecoveryTests
     [Fact]
     public void A_client_that_was_told_unknown_is_told_the_outcome_later()
     {
-        var cluster = new ModelCluster(seed: 1);
+        using var cluster = new TransactionCluster(seed: 1);
         var (node, one) = Prepare(cluster);
-        cluster.Network.Cut(Anchor, "c");
+        cluster.Network.Cut(Anchor, node.Name);
         Assert.True(cluster.World.RunUntil(() => one.Result is not null, TimeSpan.FromSeconds(30)));
         Assert.Equal(
             (ErrorCode.OutcomeUnknown, Outcome.Unknown),
@@ -101,12 +101,12 @@ public sealed class TransactionRecoveryTests
     /// A transaction over two ranges at the moment in which the second is prepared and the first, its anchor, has
     /// decided nothing.
     /// </summary>
-    private static (ModelNode Node, ObservedTransaction Transaction) Prepare(
-        ModelCluster cluster,
+    private static (CoordinatingNode Node, ObservedTransaction Transaction) Prepare(
+        TransactionCluster cluster,
         TimeSpan? timeout = null
     )
     {
-        var node = cluster.NewNode("c");
+        var node = cluster.NextNode();
         var one = new ObservedTransaction(node.Begin(), IsolationLevel.Snapshot, 0);
         node.Process.Start(async () =>
         {
@@ -114,13 +114,8 @@ public sealed class TransactionRecoveryTests
             await one.WriteAsync("ordered", "k", "1");
             await one.CommitAsync(() => cluster.World.Now, timeout);
         });
-        Assert.True(
-            cluster.World.RunUntil(
-                () => cluster.Ranges.Values.Count(range => range.Intents.Any()) == 1,
-                TimeSpan.FromSeconds(5)
-            )
-        );
-        Assert.Equal(Anchor, cluster.RangeOf("ordered", "a").Node);
+        Assert.True(cluster.World.RunUntil(() => cluster.HasIntents, TimeSpan.FromSeconds(5)));
+        Assert.Equal(Anchor, cluster.LeaderOf("ordered", "a").Name);
         Assert.Null(cluster.CommitOf(one.Id));
         return (node, one);
     }

@@ -63,7 +63,7 @@ internal sealed partial class ScenarioRunner
         var last = whole.ReplicaOf(_range.Id)!.Replica.Log.LastLsn;
         var transfer = TransferFrom(whole);
         var since = _cluster.World.Elapsed;
-        var limit = (transfer * (1 + (2 * Profile.MaxDrift))) + BesideTransfer;
+        var limit = (transfer * (1 + (2 * _cluster.Profile.MaxDrift))) + BesideTransfer;
         NeedsUntil = since + limit;
         if (_random.Next(2) == 0)
             _cluster.World.Schedule(transfer * _random.NextDouble(), owner: null, () => _director.Place(whole.Name));

@@ -34,8 +34,9 @@ internal sealed class ClientProcess
 
     public void Start(Func<Task> work) => _process.Start(work);
 
-    public Task PauseUpToAsync(double seconds) =>
-        Task.Delay(TimeSpan.FromSeconds(seconds * Random.NextDouble()), _time);
+    public Task PauseAsync(TimeSpan time) => Task.Delay(time, _time);
+
+    public Task PauseUpToAsync(double seconds) => PauseAsync(TimeSpan.FromSeconds(seconds * Random.NextDouble()));
 
     /// <summary>Returns null if no answer comes in time.</summary>
     public Task<T?> CallAsync<T>(string node, string what, TimeSpan timeout, Func<NodeProcess, ValueTask<T>> handle)

@@ -3,7 +3,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Histories;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Checks;
 using GrainDb.Simulation.Transactions;
 
@@ -50,38 +49,28 @@ internal sealed class DataKeyspace(SimulatedCluster cluster)
         [
             .. Enumerable.Range(0, profile.Ranges).Select(number => new KeyArea(Keys, SimulatedRange.LetterOf(number))),
         ];
-        cluster.Insist("the keyspace", async node =>
+        var keyspace = Descriptor with
         {
-            var view = await node.Catalog.RefreshAsync(CancellationToken.None);
-            var keyspace = Descriptor with
-            {
-                ReplicationFactor = profile.Voters,
-                CreatedAt = node.Timestamps.Now(),
-                Regions = profile.HasRegions ? RegionLayout.RulesOf(profile, home: 0) : null,
-            };
-            var ranges = Enumerable.Range(0, profile.Ranges).Select(number => Plan(view, number));
-            if (view.FindKeyspace(Name) is null)
-                await node.Catalog.TryChangeAsync(
-                    view,
-                    view.Catalog with
-                    {
-                        NextRangeId = view.Catalog.NextRangeId + profile.Ranges,
-                    },
-                    [
-                        MetaChange.Put(keyspace, KeyspaceState.Creating),
-                        .. ranges.Select(range => MetaChange.Put(MetaRows.RangeKey(range.Id), range)),
-                    ],
-                    idempotency: null,
-                    CancellationToken.None
-                );
-            await node.Node.Control.Keyspaces.EnsureAsync(keyspace, CancellationToken.None);
-        });
+            ReplicationFactor = profile.Voters,
+            Regions = profile.HasRegions ? RegionLayout.RulesOf(profile, home: 0) : null,
+        };
+        var cuts = Enumerable
+            .Range(1, profile.Ranges - 1)
+            .Select(number => new[] { (byte)SimulatedRange.LetterOf(number) });
+        new PlacedKeyspace(
+            keyspace,
+            [
+                [],
+                .. cuts,
+            ],
+            profile.VotersOf
+        ).CreateIn(cluster);
         if (profile.HasRegions)
             cluster.Expect(
                 cluster.Until(() => Ranges.TrueForAll(range => range.IsInAllRegions), SimulatedCluster.EndsWithin),
                 "a region gets no reader"
             );
-        cluster.Insist("new views", node => Task.WhenAll(cluster.Names.Select(node.Calls.RefreshViewAsync)));
+        cluster.RefreshViews();
     }
 
     /// <summary>Takes a new view of the catalog, which may have new ranges.</summary>
@@ -93,21 +82,4 @@ internal sealed class DataKeyspace(SimulatedCluster cluster)
                 Ranges.Add(new(cluster, Ranges.Count, row));
         }
     }
-
-    private RangeDescriptor Plan(CatalogSnapshot view, int number) =>
-        new(
-            new(view.Catalog.NextRangeId + number),
-            Name,
-            number == 0 ? [] : [(byte)SimulatedRange.LetterOf(number)],
-            number == cluster.Profile.Ranges - 1 ? null : [(byte)SimulatedRange.LetterOf(number + 1)],
-            Generation: 1,
-            [
-                .. cluster
-                    .Profile.VotersOf(number)
-                    .Select(place => new ReplicaDescriptor(
-                        cluster.Names[place % cluster.Names.Length],
-                        cluster.NewId()
-                    )),
-            ]
-        );
 }

@@ -23,7 +23,7 @@ internal sealed class Machine
         Settings = new(NameOf(place), profile.Regions.ElementAtOrDefault(place) ?? "local", profile);
         (_cluster, _random, Memory) = (cluster, world.NewRandom(Name), new(Name));
         Runs = profile.HasRuns ? new(world, Name) : null;
-        Clocks = new() { Rate = 1 + (Profile.MaxDrift * ((2 * _random.NextDouble()) - 1)) };
+        Clocks = new() { Rate = 1 + (profile.MaxDrift * ((2 * _random.NextDouble()) - 1)) };
         ForeignReader = new(world.NewRandom($"reader on {Name}"), ForeignUse.Lasting, () =>
             profile.IsWindows && cluster.AreThingsBreaking && IsUp
         );

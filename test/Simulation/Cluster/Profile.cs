@@ -20,8 +20,7 @@ internal sealed record Profile
     /// <summary>Bound on how far two wall clocks are apart.</summary>
     public static readonly TimeSpan MaxClockOffset = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Largest error of a monotonic clock's speed; two such errors fit into the drift margin.</summary>
-    public const double MaxDrift = 0.04;
+    public const int MaxLeaseKeys = 3;
 
     /// <summary>More than all transfers to one replica have in a run.</summary>
     private const long LargestTransferBytes = 256 << 10;
@@ -126,6 +125,7 @@ internal sealed record Profile
             Capacity = Capacity,
             CheckpointBlockBytes = CheckpointBlockBytes,
             MaxResolutions = MaxResolutions,
+            MaxLeaseKeys = MaxLeaseKeys,
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };
@@ -134,6 +134,9 @@ internal sealed record Profile
     public double CrashPerFileOperation { get; init; }
 
     public ReplicationOptions Replication { get; init; } = Fast;
+
+    /// <summary>Largest error of a monotonic clock's speed; two such errors fit into the drift margin.</summary>
+    public double MaxDrift { get; init; } = 0.04;
 
     public WalOptions Wal { get; init; } =
         new()
@@ -228,14 +231,25 @@ internal sealed record Profile
         {
             Nodes = nodes,
             CatalogVoters = nodes,
-            // These clocks drift more than the usual margin covers: see MaxDrift.
-            Replication = ReplicationOptions.Default with { DriftMargin = TimeSpan.FromMilliseconds(100) },
+            Replication = ReplicationOptions.Default,
+            MaxDrift = 0.02,
             Control = ControlOptions.Default,
             CallTimeout = TimeSpan.FromSeconds(10),
             BalanceAfter = TimeSpan.FromSeconds(2),
             UnloadIdleAfter = TimeSpan.FromSeconds(15),
             WallOffset = MaxClockOffset / 2,
             Working = TimeSpan.MaxValue,
+        };
+
+    /// <summary>The product's times on true clocks. Ranges stay loaded, and where they were placed.</summary>
+    public static Profile WithFixedRanges(int nodes) =>
+        WithUsualTimes(nodes) with
+        {
+            CatalogVoters = 3,
+            BalanceAfter = TimeSpan.MaxValue,
+            UnloadIdleAfter = TimeSpan.MaxValue,
+            WallOffset = TimeSpan.Zero,
+            MaxDrift = 0,
         };
 
     /// <summary>Draws a run's mixture.</summary>

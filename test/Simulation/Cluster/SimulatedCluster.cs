@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Keys;
@@ -236,6 +237,16 @@ internal sealed class SimulatedCluster : IDisposable
         }
 
         Expect(isDone, $"{what} does not succeed");
+    }
+
+    public void RefreshViews() => Insist("new views", node => Task.WhenAll(Names.Select(node.Calls.RefreshViewAsync)));
+
+    /// <summary>All versions of a routing key, oldest first, as the leader of its range has them.</summary>
+    public List<HeldVersion> VersionsOf(string keyspace, byte[] key)
+    {
+        var versions = new List<MvccVersion>();
+        SimulatedRuns.History(Serving(Catalog.FindKeyspace(keyspace)!.Find(key).Id)!.Replica, key, versions);
+        return [.. versions.OrderBy(version => version.Timestamp).Select(version => new HeldVersion(version))];
     }
 
     public void Change(Func<CatalogSnapshot, IEnumerable<MetaChange>> decide) =>

@@ -4,6 +4,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Leases;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
@@ -14,6 +15,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Eventual;
+using GrainDb.Simulation.Leases;
 using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;
 using Trace = GrainDb.Simulation.Core.Trace;
@@ -32,7 +34,8 @@ internal static class Commands
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --large NODES RANGES
-               GrainDb.Simulation (--control | --requests) (--seeds N [--from S] | --seed S [--trace]) [--variant X]
+               GrainDb.Simulation (--control | --requests | --leases) (--seeds N [--from S] | --seed S [--trace])
+                                  [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
 
@@ -47,7 +50,8 @@ internal static class Commands
           --transcripts writes the transcripts of the protocol pages
           --large       prints what a cluster of at least four nodes costs, idle and after the loss of a node
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
-          --requests    of clients on such nodes; variants: see RoutingFaults and CoordinatorFaults
+          --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
+          --leases      of many holders of leases; variants: see LeaseFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -103,6 +107,7 @@ internal static class Commands
                 "--variant" => next.Length > 0 && TakeVariant(next) && i++ >= 0,
                 "--control" => (control = ControlRun.One) is not null,
                 "--requests" => (control = RequestRun.One) is not null,
+                "--leases" => (control = (each, trace) => LeaseRun.One(each, trace).Violation) is not null,
                 "--eventual" => isEventual = true,
                 "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
                     next,
@@ -148,6 +153,7 @@ internal static class Commands
                 [
                     typeof(ControlFaults),
                     typeof(FailoverFaults),
+                    typeof(ParticipantFaults),
                     typeof(RoutingFaults),
                     typeof(CoordinatorFaults),
                     typeof(LeaseFaults),

@@ -120,7 +120,7 @@ internal sealed class LeaderScenarios(SimulatedCluster cluster)
             var times = ofLeader.Select(each => each.At).ToList();
             for (var failed = 1; failed < times.Count; failed++)
             {
-                var least = ControlOptions.Default.TransferPauses.After(failed) * (1 - Profile.MaxDrift);
+                var least = ControlOptions.Default.TransferPauses.After(failed) * (1 - cluster.Profile.MaxDrift);
                 cluster.Expect(times[failed] - times[failed - 1] >= least, "a leader hands over twice in one back-off");
             }
         }

@@ -1,55 +1,81 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Leases;
-using GrainDb.Engine.Time;
-using GrainDb.Simulation.Clocks;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Leases;
 
-/// <summary>Leases that nobody renews, under reapers that a test replaces. The database notices an early end.</summary>
-internal sealed class AbandonedLeases
+/// <summary>Leases that nobody renews, under leaders that a test replaces.</summary>
+internal sealed class AbandonedLeases(int seed) : IDisposable
 {
-    private readonly World _world;
-    private readonly LeaseDatabase _database;
-    private readonly Random _random;
-    private SimulatedProcess? _leader;
-    private int _granted;
+    private readonly List<LeaseRows> _granted = [];
 
-    public AbandonedLeases(int seed)
-    {
-        _world = new(seed, Trace.None);
-        (_database, _random) = (new(_world), _world.NewRandom("leases"));
-        ReplaceLeader();
-    }
+    public LeaseCluster Cluster { get; } = new(new World(seed, Trace.None));
 
-    public LeaseTrouble Trouble { get; } = new() { IsCalm = true };
+    public void Grant(TimeSpan timeToLive) => Cluster.Nodes.Insist("a grant", async node =>
+        {
+            var lease = await node.Requests.Leases.GrantAsync(timeToLive, null, timeToLive, CancellationToken.None);
+            _granted.Add(
+                lease.Failure is { } failure
+                    ? throw new GrainDbException(failure)
+                    : LeaseRows.Of(LeaseCluster.Leases, lease.Id)
+            );
+        });
 
-    public IReadOnlyList<string> Violations => _world.Failures;
-
-    public int Expired => _database.Expired;
-
-    public IEnumerable<string> Rows => _database.Leftovers;
-
-    public void Grant(TimeSpan timeToLive)
-    {
-        var process = new SimulatedProcess(_world, "holder", _random);
-        var operations = new LeaseOperations(new LeaseCalls(process, _database, Trouble, _random));
-        var id = FormattableString.Invariant($"{(int)timeToLive.TotalMilliseconds:x6}{++_granted:x26}");
-        var budget = new TimeBudget(new NodeClock(process, new(), _random), timeToLive);
-        process.Start(() => operations.GrantAsync(LeaseDatabase.Leases, id, idempotency: null, budget, default));
-    }
-
-    /// <summary>Kills the leader. The wall clock of the next one is wrong by up to two hours.</summary>
+    /// <summary>Kills the leader, and waits for the next one, whose wall clock shows an hour more.</summary>
     public void ReplaceLeader()
     {
-        _leader?.Die();
-        var clock = new ClockFaults { WallOffset = TimeSpan.FromHours(_random.Next(-2, 3)) };
-        _leader = LeaseRun.StartLeader(_world, _database, Trouble, clock, _random);
+        // The victim comes last in the order from now on, so that it does not get the range back.
+        var victim = Cluster.AwaitLeader();
+        var row = Cluster.Nodes.Catalog.FindRange(Cluster.Range)!;
+        row = row with { Replicas = [.. row.Replicas.OrderBy(replica => replica.Node == victim.Name)] };
+        Cluster.Nodes.Change(_ => [MetaChange.Put(MetaRows.RangeKey(row.Id), row)]);
+        victim.Start();
+        Cluster.JumpClocks();
+        Cluster.AwaitLeader();
     }
 
-    public void Pass(TimeSpan time)
+    /// <summary>How long each lease has lived that has ended.</summary>
+    public List<TimeSpan> FindLives()
     {
-        var hasPassed = false;
-        _world.Schedule(time, null, () => hasPassed = true);
-        _world.RunUntil(() => hasPassed, time * 2);
+        Cluster.AwaitLeader();
+        return Cluster.Nodes.HasFailed
+            ? throw new InvalidOperationException(Cluster.Nodes.World.Failures[0])
+            :
+            [
+                .. _granted
+                    .Select(Cluster.LifeOf)
+                    .Where(life => life.Count > 1)
+                    .Select(life => LeaseCluster.TrueTimeOf(life[1].Commit) - LeaseCluster.TrueTimeOf(life[0].Commit)),
+            ];
     }
+
+    /// <summary>Fills the disks of the followers, and the room that their logs have reserved.</summary>
+    public void FillFollowers()
+    {
+        var (leader, nodes) = (Cluster.AwaitLeader(), Cluster.Nodes);
+        foreach (var follower in Cluster.Voters.Except([leader]))
+            (follower.Disk.CapacityBytes, follower.HadDiskError) = (
+                follower.Disk.UsedBytes + nodes.Profile.Wal.ReservedFreeBytes,
+                true
+            );
+        var filler = LeaseRows.Put("filler"u8.ToArray()) with
+        {
+            Value = new byte[nodes.Profile.Wal.MaxSegmentBytes],
+            TimeToLive = TimeSpan.FromSeconds(1),
+        };
+        nodes.Begin(leader.Program, async node =>
+            await node.Requests.LeaseRanges.WriteAsync(
+                LeaseCluster.Leases,
+                [filler],
+                idempotency: null,
+                new(node.Time, nodes.Profile.CallTimeout),
+                CancellationToken.None
+            )
+        );
+    }
+
+    public void Pass(double seconds) => Cluster.Nodes.Wait(TimeSpan.FromSeconds(seconds));
+
+    public void Dispose() => Cluster.Dispose();
 }

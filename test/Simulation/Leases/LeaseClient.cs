@@ -77,7 +77,7 @@ internal sealed class LeaseClient(SimulatedCluster cluster, ClientProcess proces
 
             hasEnded |= renewal is { Failure.Code: ErrorCode.LeaseEnded };
             cluster.Expect(
-                !hasEnded || cluster.World.Elapsed - renewed >= TimeToLive * (1 - Profile.MaxDrift),
+                !hasEnded || cluster.World.Elapsed - renewed >= TimeToLive * (1 - cluster.Profile.MaxDrift),
                 $"lease {id} ends before its time"
             );
         }

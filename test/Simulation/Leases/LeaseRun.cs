@@ -1,156 +1,98 @@
-using GrainDb.Engine.Leases;
-using GrainDb.Interfaces.Errors;
-using GrainDb.Simulation.Clocks;
+using GrainDb.Interfaces.Transactions;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
+using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Leases;
 
 /// <summary>What one seed gave.</summary>
-/// <param name="Violations">Broken promises.</param>
+/// <param name="Violation">The first broken promise; null if all hold.</param>
 /// <param name="Renewals">Acknowledged renewals.</param>
 /// <param name="Expired">Leases that a reaper ended.</param>
 /// <param name="KeysDeleted">Keys that went with their lease.</param>
 /// <param name="Refusals">Puts whose lease was full, or had ended.</param>
-internal sealed record LeaseRunResult(
-    IReadOnlyList<string> Violations,
-    int Renewals,
-    int Expired,
-    int KeysDeleted,
-    int Refusals
-);
+internal sealed record LeaseRunResult(string? Violation, int Renewals, int Expired, int KeysDeleted, int Refusals);
 
 /// <summary>
-/// One run: holders come and die, while the leader of their leases crashes, stands still, loses its quorum and sees its
-/// wall clock jump. Then the database is calm, and keys must go in time. At last all holders die, and nothing may stay.
+/// One run: holders come and go, while the leader of their leases crashes, stands still, loses its quorum and sees its
+/// wall clock jump. Then the database is calm, and keys must go in time. At last all holders go, and nothing may stay.
 /// </summary>
-internal sealed class LeaseRun(World world)
+internal sealed class LeaseRun(LeaseCluster cluster)
 {
     private static readonly TimeSpan Phase = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan ShortestTimeToLive = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LongestTimeToLive = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan Lateness = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LongestHarm = TimeSpan.FromSeconds(2);
 
-    private readonly LeaseDatabase _database = new(world);
-    private readonly LeaseTrouble _trouble = new();
-    private readonly ClockFaults _leaderClock = new();
-    private readonly Random _random = world.NewRandom("leases");
-    private readonly List<(SimulatedProcess Process, LeaseHolder Holder)> _holders = [];
-    private SimulatedProcess _leader = null!;
+    /// <summary>Slow links let requests overlap.</summary>
+    private static readonly LinkFaults Slow = new() { Delay = TimeSpan.FromMilliseconds(4) };
+
+    private readonly List<LeaseHolder> _holders = [];
     private bool _isOver;
 
-    public static IReadOnlyList<string> Keyspaces { get; } = ["one", "two"];
+    private SimulatedCluster Nodes => cluster.Nodes;
 
-    public static LeaseRunResult One(int seed, Trace trace) => new LeaseRun(new World(seed, trace)).Run();
+    public static LeaseRunResult One(int seed, Trace trace)
+    {
+        using var cluster = new LeaseCluster(new World(seed, trace));
+        return new LeaseRun(cluster).Run();
+    }
 
     private LeaseRunResult Run()
     {
-        StartLeader();
+        Nodes.Network.Faults = Slow;
         StartHolders();
-        Harm();
-        world.RunUntil(() => false, Phase);
-        _trouble.IsCalm = true;
-        world.RunUntil(() => false, LongestTimeToLive); // the last harm ends
-        JudgeLateness(world.Elapsed);
-        world.RunUntil(() => false, Phase / 2);
+        while (Nodes.World.Elapsed < Nodes.TroublesBegan + Phase && !Nodes.HasFailed)
+            Harm();
+        Nodes.Wait(LeaseHolder.LongestTimeToLive); // the leaders return to their nodes
+        var judge = new LeaseJudge(cluster, calmSince: Nodes.World.Elapsed);
+        Nodes.Wait(Phase / 4);
         _isOver = true;
-        _holders.ForEach(each => each.Process.Die());
-        world.RunUntil(() => false, LongestTimeToLive + Lateness);
-        if (world.Failures.Count == 0 && _database.Leftovers.FirstOrDefault() is { } left)
-            world.Fail($"'{left}' outlives all holders");
+        _holders.ForEach(holder => holder.Stop());
+        Nodes.Wait(LeaseHolder.LongestTimeToLive + LeaseJudge.Lateness);
+        var broken = judge.Judge(_holders);
         return new(
-            world.Failures,
-            _holders.Sum(each => each.Holder.Renewals),
-            _database.Expired,
-            _database.KeysDeleted,
-            _holders.Sum(each => each.Holder.Refusals)
+            Nodes.World.Failures.Concat(broken).FirstOrDefault(),
+            _holders.Sum(holder => holder.Renewals),
+            judge.Expired,
+            judge.KeysDeleted,
+            _holders.Sum(holder => holder.Refusals)
         );
     }
-
-    /// <summary>Starts a process that runs a reaper.</summary>
-    public static SimulatedProcess StartLeader(
-        World world,
-        LeaseDatabase database,
-        LeaseTrouble trouble,
-        ClockFaults clock,
-        Random random
-    )
-    {
-        var process = new SimulatedProcess(world, "leader", random);
-        var calls = new LeaseCalls(process, database, trouble, random);
-        var time = new NodeClock(process, clock, random);
-        var driver = new ReaperDriver(LeaseDatabase.Leases, calls, calls, time);
-        process.Start(async () =>
-        {
-            while (true)
-            {
-                if (await driver.RoundAsync(default) is { Failure: { Code: ErrorCode.Internal } bug })
-                    world.Fail(bug.Detail);
-                await Task.Delay(ReaperDriver.Interval, time);
-            }
-        });
-        return process;
-    }
-
-    private void StartLeader() => _leader = StartLeader(world, _database, _trouble, _leaderClock, _random);
 
     private void StartHolders()
     {
         if (_isOver)
             return;
-        var process = new SimulatedProcess(world, "holder", _random);
-        var calls = new LeaseCalls(process, _database, _trouble, _random);
-        var holder = new LeaseHolder(process, _database, calls, new NodeClock(process, new(), _random), _random);
-        _holders.Add((process, holder));
-        process.Start(() => holder.RunAsync(_holders.Count));
-        world.Schedule(TimeSpan.FromSeconds(2) * _random.NextDouble(), null, StartHolders);
+        _holders.Add(new(Nodes, new(Nodes, $"holder{_holders.Count}")));
+        _holders[^1].Start();
+        Nodes.World.Schedule(TimeSpan.FromSeconds(1.5) * Nodes.Random.NextDouble(), owner: null, StartHolders);
     }
 
-    /// <summary>One harm at a time, each shorter than every time to live, with time for a renewal in between.</summary>
+    /// <summary>One harm at a time, with time for a renewal in between.</summary>
     private void Harm()
     {
-        if (_trouble.IsCalm)
-            return;
-        var (kind, duration) = (_random.Next(6), ShortestTimeToLive * Math.Sqrt(_random.NextDouble()));
-        world.Trace.Write(world, null, $"harm {kind} for {duration}");
-        _trouble.OutageSince = kind < 3 ? world.Elapsed : null;
-        switch (kind)
-        {
-            case 0:
-                _leader.Die();
-                break;
-            case 1:
-                _leader.Pause(duration);
-                break;
-            case 3:
-                _trouble.LostKeyspace = Keyspaces[_random.Next(Keyspaces.Count)];
-                break;
-            case 4:
-                _database.HeldAt = _database.Now;
-                break;
-            case 5:
-                _leaderClock.WallOffset += TimeSpan.FromHours(_random.Next(-2, 3));
-                break;
-            default:
-                break; // the leader lives, and has no quorum
-        }
-
-        world.Schedule(duration, null, () =>
-        {
-            (_trouble.OutageSince, _trouble.LostKeyspace, _database.HeldAt) = (null, null, null);
-            if (!_leader.IsAlive)
-                StartLeader();
-            world.Schedule(TimeSpan.FromSeconds(1 + _random.NextDouble()), null, Harm);
-        });
-    }
-
-    private void JudgeLateness(TimeSpan calmSince)
-    {
-        foreach (var (key, renewedAt, timeToLive) in _database.LeasedKeys)
-        {
-            if (world.Elapsed > (renewedAt > calmSince ? renewedAt : calmSince) + timeToLive + Lateness)
-                world.Fail($"'{key}' is still there, {world.Elapsed - renewedAt} after the last renewal");
-        }
-
-        world.Schedule(TimeSpan.FromMilliseconds(100), null, () => JudgeLateness(calmSince));
+        var leader = cluster.AwaitLeader();
+        Nodes.Wait(TimeSpan.FromSeconds(1 + Nodes.Random.NextDouble()));
+        var duration = LongestHarm * Math.Sqrt(Nodes.Random.NextDouble());
+        Action[] harms =
+        [
+            leader.LosePower,
+            () => leader.Process.Pause(duration),
+            () => Array.ForEach(cluster.Voters, voter => Nodes.Cut(voter.Name)),
+            cluster.Lonely.Kill,
+            () => Nodes.Network.Drops = message => message.Content is RangeMessage { Content: Resolution[] },
+            () =>
+                Nodes.Network.Drops = message =>
+                    message.Request is RangeMessage { Content: RangeCommit or RangePrepare },
+            cluster.JumpClocks,
+        ];
+        var kind = Nodes.Random.Next(harms.Length);
+        Nodes.World.Trace.Write(Nodes.World, null, $"harm {kind} for {duration}");
+        harms[kind]();
+        Nodes.Wait(duration);
+        Nodes.HealNetwork();
+        Nodes.Network.Faults = Slow;
+        foreach (var machine in Nodes.Machines.Where(machine => !machine.IsUp))
+            machine.Start();
     }
 }

@@ -7,8 +7,8 @@ using GrainDb.Simulation.Leases;
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>
-/// Transactions, scans, a feed and leases on nodes with the product's times, from one seed. Things break, everything is
-/// mended, and then each answer is compared with the versions that the database has.
+/// Transactions, scans, a feed, leases and steps of sagas on nodes with the product's times, from one seed. Things
+/// break, everything is mended, and then each answer is compared with the versions that the database has.
 /// </summary>
 internal static class RequestRun
 {
@@ -27,7 +27,12 @@ internal static class RequestRun
         var kind = seed % Kinds;
         using var cluster = new SimulatedCluster(world, Draw(kind, world.NewRandom("profile")));
         cluster.Data.Keys.UnionWith(RequestHistory.Keys);
-        cluster.Create(RequestHistory.Keyspace, LeaseClient.Keyspace, SystemKeyspaces.LeasesKeyspace(region: null));
+        cluster.Create(
+            RequestHistory.Keyspace,
+            StepClient.Keyspace,
+            LeaseClient.Keyspace,
+            SystemKeyspaces.LeasesKeyspace(region: null)
+        );
         cluster.BeginTroubles();
         if (cluster.HasFailed)
             return world.Failures[0];
@@ -65,6 +70,8 @@ internal static class RequestRun
         clients.ForEach(client => client.Start());
 
         new LeaseClient(cluster, new(cluster, "holder")).Start();
+        var steps = new StepClient(cluster, new(cluster, "saga"));
+        steps.Start();
         new RequestTroubles(cluster).Run();
         clients.ForEach(client => client.Stop());
         cluster.Expect(
@@ -72,6 +79,7 @@ internal static class RequestRun
             "a client's request does not end"
         );
         cluster.AwaitJobs();
+        steps.Judge();
         LeaseClient.ExpectNoKeys(cluster);
     }
 }

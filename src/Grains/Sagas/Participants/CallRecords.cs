@@ -1,5 +1,6 @@
 using System.Text.Json;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

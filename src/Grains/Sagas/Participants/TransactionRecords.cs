@@ -1,3 +1,4 @@
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;

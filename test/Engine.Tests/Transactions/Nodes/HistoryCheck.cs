@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Tests.Transactions.Model;
+namespace GrainDb.Engine.Tests.Transactions.Nodes;
 
 /// <summary>
 /// What must be true of a history once nothing is on its way any more, as the model of the protocol states it: Atomic,
@@ -10,7 +10,10 @@ namespace GrainDb.Engine.Tests.Transactions.Model;
 internal static class HistoryCheck
 {
     /// <returns>What is not true; empty when everything is.</returns>
-    public static IReadOnlyList<string> Violations(ModelCluster cluster, IReadOnlyList<ObservedTransaction> history)
+    public static IReadOnlyList<string> Violations(
+        TransactionCluster cluster,
+        IReadOnlyList<ObservedTransaction> history
+    )
     {
         var violations = new List<string>();
         var committed = new Dictionary<TransactionId, Timestamp>();
@@ -43,7 +46,7 @@ internal static class HistoryCheck
     }
 
     /// <summary>All of it at one timestamp, or nothing of it, and what the client was told is that.</summary>
-    private static Timestamp? Outcome(ModelCluster cluster, ObservedTransaction one, List<string> violations)
+    private static Timestamp? Outcome(TransactionCluster cluster, ObservedTransaction one, List<string> violations)
     {
         var made = cluster.VersionsOf(one.Id).ToList();
         var timestamps = made.Select(version => version.Version.Commit).Distinct().ToList();
@@ -70,7 +73,7 @@ internal static class HistoryCheck
         return one.Result is { Failure: null } && one.Writes.Count == 0 ? one.ReadTimestamp : null;
     }
 
-    private static void CheckReads(ModelCluster cluster, ObservedTransaction one, List<string> violations)
+    private static void CheckReads(TransactionCluster cluster, ObservedTransaction one, List<string> violations)
     {
         foreach (var ((keyspace, key), version) in one.Reads)
         {
@@ -86,7 +89,7 @@ internal static class HistoryCheck
     }
 
     private static void CheckCommit(
-        ModelCluster cluster,
+        TransactionCluster cluster,
         ObservedTransaction one,
         Timestamp at,
         List<string> violations

@@ -2,7 +2,7 @@ using System.Text.Json;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>
 /// The answer to a call, and the transaction that must commit before the answer is given. These are the pure rules of
@@ -181,7 +181,9 @@ internal sealed record EffectDecision(
     }
 
     private static TransactCheck[] Untouched(EffectKeys keys) =>
-        [keys.Rows.Absent(keys.Do), keys.Rows.Absent(keys.Undo)];
+        ParticipantFaults.DoAfterUndo ? [keys.Rows.Absent(keys.Do)]
+        : ParticipantFaults.DoAgain ? [keys.Rows.Absent(keys.Undo)]
+        : [keys.Rows.Absent(keys.Do), keys.Rows.Absent(keys.Undo)];
 
     private static EffectDecision Answered(SagaCallResult answer) => new(answer, [], []);
 

@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>
 /// Makes exactly one effect of all calls of a step, in any number, order and delay (docs/protocols/participants.md). It
@@ -23,7 +23,7 @@ namespace GrainDb.Grains.Sagas.Participants;
 /// record answers. The record also answers if the outcome of a commit was lost.
 /// </para>
 /// </summary>
-internal sealed class Participant(SystemTransactions transactions, TimeProvider time)
+internal sealed class Participant(SystemTransactions transactions, TimeProvider time, Func<double> jitter)
 {
     private readonly SeldomChangedRows _seldomChanged = new();
 
@@ -218,7 +218,8 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
                 continue;
             }
 
-            isUnknown |= failure.Outcome != Outcome.NotApplied && decision is not null;
+            isUnknown |=
+                failure.Outcome != Outcome.NotApplied && decision is not null && !ParticipantFaults.ForgetUnknown;
             if (IsBug(failure))
                 return new SagaCallResult(
                     isUnknown ? SagaCallStatus.Unknown : SagaCallStatus.Bug,
@@ -232,7 +233,7 @@ internal sealed class Participant(SystemTransactions transactions, TimeProvider 
             toRead = decision is null ? toRead : all;
             if (
                 (!waitsForRegion && failure.Code == ErrorCode.RegionUnreachable)
-                || !await budget.TryPauseAsync(Pauses.After(++failed, Random.Shared.NextDouble()), cancellationToken)
+                || !await budget.TryPauseAsync(Pauses.After(++failed, jitter()), cancellationToken)
             )
                 return OutOfTime(isUnknown, failure.Detail);
         }

@@ -2,7 +2,7 @@ using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>
 /// The rows that were read at one snapshot. A decision that depends on them checks them again when it commits.

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>What a service decides to do for a step, given the rows that it knows.</summary>
 internal abstract record EffectPlan

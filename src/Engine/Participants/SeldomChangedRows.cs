@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Interfaces.Keys;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>
 /// The last seen content of rows on which committed decisions depended. The next decision assumes that they are

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>The kinds of effect records. Their names are stored: never change or reuse one.</summary>
 internal enum EffectKind

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Tests.Transactions.Model;
+namespace GrainDb.Engine.Tests.Transactions.Nodes;
 
 /// <summary>A transaction as its client saw it. Time is the world's, which nobody in it knows.</summary>
 internal sealed class ObservedTransaction(TransactionCoordinator transaction, IsolationLevel isolation, long beganAt)

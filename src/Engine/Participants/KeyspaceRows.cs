@@ -6,7 +6,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>Builds checks, reads and writes for the rows of one keyspace whose keys are ASCII text.</summary>
 internal sealed record KeyspaceRows(string Name)

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace GrainDb.Grains.Sagas.Participants;
+namespace GrainDb.Engine.Participants;
 
 /// <summary>
 /// The keys of a step's effect records, <c>effect/{saga}/{step}/do</c> and <c>…/undo</c>, in the service's keyspace.
