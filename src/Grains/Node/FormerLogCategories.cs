@@ -71,6 +71,11 @@ internal static class FormerLogCategories
             options.Rules.Insert(i, repeated[i]);
     }
 
+    /// <summary>A rule names the beginning of categories, and after a star their end.</summary>
     private static bool Covers(LoggerFilterRule rule, string category) =>
-        rule.CategoryName is not { } name || category.StartsWith(name, StringComparison.OrdinalIgnoreCase);
+        rule.CategoryName?.Split('*') is not { } parts
+        || (
+            category.StartsWith(parts[0], StringComparison.OrdinalIgnoreCase)
+            && category.EndsWith(parts.ElementAtOrDefault(1) ?? "", StringComparison.OrdinalIgnoreCase)
+        );
 }

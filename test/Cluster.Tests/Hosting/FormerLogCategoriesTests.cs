@@ -11,6 +11,9 @@ public sealed class FormerLogCategoriesTests
     [Theory]
     [InlineData("GrainDb.Grains.Replicas.ReplicaCare", true)]
     [InlineData("GrainDb.Grains.Replicas", true)]
+    [InlineData("GrainDb.Grains.*", true)]
+    [InlineData("*.ReplicaCare", true)]
+    [InlineData("GrainDb.Grains.*.Other", false)]
     [InlineData("GrainDb.Grains.Hosting", false)]
     public void A_former_category_and_its_beginning_set_the_level_of_the_class_that_moved(
         string category,
