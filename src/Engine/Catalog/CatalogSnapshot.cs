@@ -20,6 +20,7 @@ internal sealed class CatalogSnapshot
     private readonly FrozenDictionary<RangeId, SplitRow> _splitsByNew;
     private readonly FrozenDictionary<RangeId, SuccessionRow> _successions;
     private readonly ILookup<Guid, RangeDescriptor> _dependents;
+    private FrozenDictionary<string, HashRing>? _rings;
 
     private CatalogSnapshot(Timestamp version, CatalogRow catalog, Rows rows)
     {
@@ -167,9 +168,9 @@ internal sealed class CatalogSnapshot
     /// <summary>All nodes but those that were removed.</summary>
     public IEnumerable<NodeRow> Members => Nodes.Where(node => node.State != NodeState.Removed);
 
-    /// <summary>The ring of each region: the nodes that take ranges. Most views never need them.</summary>
+    /// <summary>The ring of each region: the nodes that take ranges.</summary>
     public FrozenDictionary<string, HashRing> Rings =>
-        field ??= Nodes
+        _rings ??= Nodes
             .Where(node => node is { State: NodeState.Active, IsWitness: false })
             .GroupBy(node => node.Region)
             .ToFrozenDictionary(
@@ -344,6 +345,13 @@ internal sealed class CatalogSnapshot
     /// <summary>Builds the view from the rows of one scan.</summary>
     /// <exception cref="InvalidDataException">The catalog row is missing, or a row cannot be read.</exception>
     public static CatalogSnapshot FromRows(IEnumerable<ScanItem> rows) => Of(rows.Select(row => new StoredRow(row)));
+
+    /// <summary>Takes an earlier view's rings if its nodes are the same, because a ring is slow to build.</summary>
+    public void ReuseRingsOf(CatalogSnapshot? earlier)
+    {
+        if (earlier?.Catalog.RingVersion == Catalog.RingVersion && earlier.Nodes.SequenceEqual(Nodes))
+            _rings = earlier._rings;
+    }
 
     /// <inheritdoc cref="FromRows"/>
     public static CatalogSnapshot Of(IEnumerable<StoredRow> rows)

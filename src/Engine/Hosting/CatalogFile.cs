@@ -49,7 +49,11 @@ internal sealed partial class CatalogFile(
     {
         lock (_gate)
         {
-            if (_saved is var (known, at) && known == version && time.GetElapsedTime(at) < Renewal)
+            // A slow refresh can come after a later one, on which the node has already acted.
+            if (
+                _saved is var (known, at)
+                && (known > version || (known == version && time.GetElapsedTime(at) < Renewal))
+            )
                 return;
             var content = new Content(
                 Format,

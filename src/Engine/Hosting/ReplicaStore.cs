@@ -19,6 +19,7 @@ internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, Incomi
             ? new(entry.Id, entry.IsOpened, entry.IsUnfilled)
             {
                 BrokenBy = host.FindSlot(range)?.Broken is { Code: ErrorCode.Corruption } broken ? broken.Detail : null,
+                IsRetired = storage.IsRetired(range, entry.Id),
             }
             : null;
 

@@ -58,4 +58,7 @@ internal readonly record struct StoredReplica(Guid Id, bool IsOpened, bool IsUnf
 
     /// <summary>What it found, with the file; null if it is not broken.</summary>
     public string? BrokenBy { get; init; }
+
+    /// <summary>Whether its deletion has begun.</summary>
+    public bool IsRetired { get; init; }
 }

@@ -47,7 +47,7 @@ internal sealed class CatalogCache : ICatalog
     private volatile CatalogSnapshot? _current;
 
     /// <summary>
-    /// The rows that the last refresh read; null before the first. Only the refresh that runs uses them.
+    /// The rows that the last refresh read; null before the first. Refreshes can overlap, so each reads this once.
     /// </summary>
     private CatalogRows? _rows;
 
@@ -298,20 +298,26 @@ internal sealed class CatalogCache : ICatalog
                 throw new GrainDbException(
                     Failure.NotApplied(ErrorCode.Unavailable, "the database is not created yet")
                 );
-            if (_current is { } current && current.Version == row.Version && _rows?.Version == current.Version)
+            if (
+                _current is { } current
+                && current.Version == row.Version
+                && _rows is { } known
+                && known.Version == current.Version
+            )
             {
                 Volatile.Write(ref _confirmedAt, began);
-                Keep(current);
+                Keep(current, known);
                 _store.RememberLocation(current); // it may not have been saved
                 return current;
             }
 
             var rows = await TryFollowAsync(row.Version) ?? CatalogRows.Of(await ReadAllAsync(row.ReadTimestamp));
             var snapshot = CatalogSnapshot.Of(rows.All);
+            snapshot.ReuseRingsOf(_current);
             if (_current is null || snapshot.Version >= _current.Version)
             {
                 _rows = rows;
-                Keep(snapshot); // first, so that no restart takes this node back behind what it has acted on
+                Keep(snapshot, rows); // first, so that no restart takes this node back behind what it has acted on
                 lock (_lock)
                     Show(snapshot.Version < _current?.Version ? _current : snapshot);
             }
@@ -338,10 +344,10 @@ internal sealed class CatalogCache : ICatalog
     private bool IsBeforeRecovery(CatalogSnapshot snapshot) =>
         snapshot.FindRange(RangeId.Meta)?.Generation < MetaRange.Generation;
 
-    private void Keep(CatalogSnapshot snapshot)
+    private void Keep(CatalogSnapshot snapshot, CatalogRows rows)
     {
         if (snapshot.Regions.Count > 1)
-            _store.Save(snapshot.Version, _rows!.All.Select(row => row.Item));
+            _store.Save(snapshot.Version, rows.All.Select(row => row.Item));
     }
 
     /// <summary>

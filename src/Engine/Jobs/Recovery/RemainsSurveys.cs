@@ -22,7 +22,7 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
         if (store.Find(survey.Holder) is not { } entry)
             return null;
         if ((await store.OpenAsync(survey.Holder, entry.Id)).Acceptor is not { } acceptor)
-            return store.Find(survey.Holder) is not { IsBroken: false }
+            return store.Find(survey.Holder) is not { IsBroken: false, IsRetired: false }
                 ? null
                 : throw new GrainDbException(
                     Failure.NotApplied(
