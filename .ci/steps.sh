@@ -8,6 +8,7 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 # Build servers end with the step that started them, so a step must share none with the developer's own builds.
 export MSBUILDDISABLENODEREUSE=1 SharedCompilationId=graindb-ci-$$
 # The compiler runs on .NET too, and ends before compiling by profile pays: that would take two fifths of its time.
+# The programs that the steps test inherit this. No step measures their speed.
 export DOTNET_TieredPGO=${DOTNET_TieredPGO:-0}
 # The checkout may belong to another user than the one who runs this.
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0=$root

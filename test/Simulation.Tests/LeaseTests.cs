@@ -82,6 +82,21 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    public void Wall_clocks_that_step_back_keep_no_lease_alive()
+    {
+        using var leases = new AbandonedLeases(seed: 1);
+        leases.Grant(TimeSpan.FromSeconds(10));
+        leases.Pass(3);
+        foreach (var machine in leases.Cluster.Nodes.Machines)
+            (machine.Clocks.WallOffset, machine.Clocks.Lead) = (TimeSpan.FromHours(-2), TimeSpan.FromHours(2));
+
+        leases.Pass(6);
+        Assert.Empty(leases.FindLives());
+        leases.Pass(4);
+        Assert.Single(leases.FindLives());
+    }
+
+    [Fact]
     public void A_seed_says_everything() => Assert.Equal(TraceOf(3), TraceOf(3));
 
     /// <summary>Grants five leases, half a second apart. All times are seconds, without those of elections.</summary>
@@ -106,6 +121,7 @@ public sealed class LeaseTests
     {
         using var lines = new StringWriter();
         LeaseRun.One(seed, new Trace(lines));
+        Assert.Contains("harm", lines.ToString(), StringComparison.Ordinal);
         return lines.ToString();
     }
 }

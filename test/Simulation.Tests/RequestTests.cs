@@ -15,7 +15,7 @@ public sealed class RequestTests
         Assert.Empty(
             Enumerable
                 .Range(Effort.FirstSeed, Effort.Of(8, 150))
-                .Append(78) // all clocks jump after a commit whose answer is lost
+                .Append(22) // all clocks jump after a commit whose answer is lost
                 .AsParallel()
                 .Select(seed => RequestRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
                 .OfType<string>()
@@ -24,12 +24,12 @@ public sealed class RequestTests
 
     [Theory]
     [InlineData(nameof(RoutingFaults.AssumeAllAsked), 7, "found Aborted")]
-    [InlineData(nameof(RoutingFaults.SearchOldRanges), 5, "rolled back", false)]
-    [InlineData(nameof(RoutingFaults.TrustExpiry), 78, "has passed", false)]
-    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 46, "is there twice", false)]
-    [InlineData(nameof(RoutingFaults.FollowOneHalf), 25, "it has not given")]
+    [InlineData(nameof(RoutingFaults.SearchOldRanges), 13, "rolled back", false)]
+    [InlineData(nameof(RoutingFaults.TrustExpiry), 22, "has passed", false)]
+    [InlineData(nameof(RoutingFaults.RepeatWithoutId), 14, "is there twice", false)]
+    [InlineData(nameof(RoutingFaults.FollowOneHalf), 17, "it has not given")]
     [InlineData(nameof(CoordinatorFaults.TrustOwnClock), 52, "linearizability")]
-    [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 1, "the end of all leased keys")]
+    [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 41, "the end of all leased keys")]
     [InlineData(nameof(ParticipantFaults.DoAgain), 1, "takes effect twice")]
     [InlineData(nameof(ParticipantFaults.DoAfterUndo), 1, "outlives its undo")]
     [InlineData(nameof(ParticipantFaults.ForgetUnknown), 2, "all calls deny")]

@@ -7,6 +7,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
@@ -98,7 +99,7 @@ internal sealed partial class LeaseSupervisor(
     private async Task ReapAsync(RangeLeader leader, ReaperDriver driver, CancellationToken stopping)
     {
         using var timer = new SharedTimer(ReaperDriver.Interval, Time);
-        long? warned = null;
+        var warned = new Dictionary<ErrorCode, long>(); // so that an outage hides no internal error
         try
         {
             do
@@ -107,10 +108,12 @@ internal sealed partial class LeaseSupervisor(
                 Expired.Add(round.Expired);
                 if (
                     round.Failure is { } failure
-                    && (warned is not { } at || Time.GetElapsedTime(at) >= PauseBetweenWarnings)
+                    && (
+                        !warned.TryGetValue(failure.Code, out var at) || Time.GetElapsedTime(at) >= PauseBetweenWarnings
+                    )
                 )
                 {
-                    warned = Time.GetTimestamp();
+                    warned[failure.Code] = Time.GetTimestamp();
                     NotReaped(Logger, leader.Range, failure.Detail);
                 }
             } while (await timer.WaitForNextTickAsync(stopping) && !leader.IsStopped);

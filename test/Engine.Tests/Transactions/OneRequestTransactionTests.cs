@@ -159,15 +159,14 @@ public sealed class OneRequestTransactionTests : IDisposable
     public void A_check_holds_at_the_commit_also_where_its_key_is_read_besides()
     {
         var both = 0;
-        var cluster = _cluster;
         for (var round = 0; round < 20; round++)
         {
-            cluster.Put("ordered", "a", "1");
-            cluster.Put("ordered", "x", "1");
+            _cluster.Put("ordered", "a", "1");
+            _cluster.Put("ordered", "x", "1");
             var results = new List<TransactResult>();
             foreach (var (read, written) in new[] { ("a", "x"), ("x", "a") })
             {
-                var node = cluster.NextNode();
+                var node = _cluster.NextNode();
                 var request = new TransactRequest
                 {
                     Isolation = IsolationLevel.Snapshot,
@@ -185,7 +184,7 @@ public sealed class OneRequestTransactionTests : IDisposable
                 );
             }
 
-            Assert.True(cluster.World.RunUntil(() => results.Count == 2, TimeSpan.FromSeconds(20)));
+            Assert.True(_cluster.World.RunUntil(() => results.Count == 2, TimeSpan.FromSeconds(20)));
             Assert.Contains(results, result => result.Committed);
             both += results.All(result => result.Committed) ? 1 : 0;
         }
@@ -285,23 +284,22 @@ public sealed class OneRequestTransactionTests : IDisposable
     public void A_counter_that_expires_while_it_is_incremented_is_kept_or_begins_anew(string counter, string other)
     {
         var sums = new HashSet<long?>();
-        var (cluster, node) = (_cluster, _node);
         for (var life = 1; life <= 40; life++)
         {
-            cluster.Put("ordered", counter, "5", TimeSpan.FromMilliseconds(life));
+            _cluster.Put("ordered", counter, "5", TimeSpan.FromMilliseconds(life));
             var one = new OneRequestTransaction(
-                node.Context,
+                _node.Context,
                 new TransactRequest { Writes = [Increment(counter, 1), Put(other, "1")] }
             );
 
-            var result = cluster.Run(node, () =>
+            var result = _cluster.Run(_node, () =>
                 one.RunAsync(TimeSpan.FromSeconds(10), CancellationToken.None).AsTask()
             );
 
             Assert.Null(result.Failure);
-            Assert.True(cluster.Quiesce());
+            Assert.True(_cluster.Quiesce());
             Assert.True(
-                cluster.Versions("ordered", counter)[^1].Stored.IsLiveAt(result.CommitTimestamp),
+                _cluster.Versions("ordered", counter)[^1].Stored.IsLiveAt(result.CommitTimestamp),
                 $"expires after {life} ms"
             );
             sums.Add(result.Increments[0]);

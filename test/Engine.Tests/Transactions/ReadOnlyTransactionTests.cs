@@ -96,6 +96,8 @@ public sealed class ReadOnlyTransactionTests
         foreach (var key in Keys)
         {
             var writer = cluster.NextNode();
+            if (key == Keys[0] && network != LinkFaults.Good)
+                writer.Reach.CallsLeft = seed; // its node has no range, and dies in a commit
             writer.Process.Start(async () =>
             {
                 while (isReading)
@@ -103,6 +105,7 @@ public sealed class ReadOnlyTransactionTests
                     var one = new ObservedTransaction(writer.Begin(), IsolationLevel.Snapshot, cluster.World.Now);
                     history.Add(one);
                     await one.WriteAsync("ordered", key, $"{one.Id}");
+                    await one.WriteAsync("hashed", key, $"{one.Id}");
                     await one.CommitAsync(() => cluster.World.Now);
                 }
             });
@@ -131,7 +134,10 @@ public sealed class ReadOnlyTransactionTests
     {
         foreach (var key in Keys)
         {
-            if ((await one.ReadAsync("ordered", key)).Failure is { } failure)
+            if (
+                ((await one.ReadAsync("ordered", key)).Failure ?? (await one.ReadAsync("hashed", key)).Failure) is
+                { } failure
+            )
                 return failure;
         }
 

@@ -1,3 +1,5 @@
+using GrainDb.Faults.Scenarios;
+
 namespace GrainDb.Faults.Clusters;
 
 /// <summary>
@@ -15,23 +17,25 @@ internal static class StartingNodes
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
-    private static volatile Task _start = Task.CompletedTask;
+    private static readonly Lock Gate = new();
+    private static volatile Task _starts = Task.CompletedTask;
 
     public static void Add(GrainDbProcess process)
     {
-        if (!Promised.IsMeasured)
+        if (!Promised.IsMeasured && FaultRun.Duration is null)
             _ = FollowAsync(process);
     }
 
     /// <summary>A client calls this between two operations.</summary>
     public static Task GiveWayAsync() =>
-        _start.IsCompleted
+        _starts.IsCompleted
             ? Task.CompletedTask
-            : Task.WhenAny(_start, Task.Delay(LongestPause * Random.Shared.NextDouble()));
+            : Task.WhenAny(_starts, Task.Delay(LongestPause * Random.Shared.NextDouble()));
 
     private static async Task FollowAsync(GrainDbProcess process)
     {
         await Task.Delay(Failover);
-        _start = Task.WhenAny(process.StartEnded, Task.Delay(LongestStart));
+        lock (Gate)
+            _starts = Task.WhenAll(_starts, Task.WhenAny(process.StartEnded, Task.Delay(LongestStart)));
     }
 }

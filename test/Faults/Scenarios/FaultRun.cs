@@ -91,11 +91,11 @@ internal sealed class FaultRun : IAsyncDisposable
         StartAsync(new WorkloadOptions(), new LoopbackNetwork(), null, cancellationToken);
 
     /// <summary>
-    /// The rounds of a scenario that repeats itself: this many, or as many as the time allows that was asked for.
+    /// The rounds of a scenario that repeats itself: this many, and more until the time is over that was asked for.
     /// </summary>
     public IEnumerable<int> Rounds(int few)
     {
-        for (var round = 1; Duration is { } duration ? History.Now < duration : round <= few; round++)
+        for (var round = 1; round <= few || History.Now < Duration; round++)
             yield return round;
     }
 

@@ -8,4 +8,7 @@ internal sealed class ClockFaults
 
     /// <summary>What the wall clock is ahead.</summary>
     public TimeSpan WallOffset { get; set; }
+
+    /// <summary>What the database's time is ahead of the wall clock, after all clocks were set back.</summary>
+    public TimeSpan Lead { get; set; }
 }

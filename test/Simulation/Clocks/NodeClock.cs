@@ -13,11 +13,15 @@ internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Ra
 
     private readonly long _started = process.World.Now;
 
+    /// <summary>Whether it shows the time on which the nodes have agreed, in place of the wall clock.</summary>
+    public bool IsAgreed { get; init; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp() => (long)((process.World.Now - _started) * faults.Rate) + 1;
 
-    public override DateTimeOffset GetUtcNow() => Beginning + process.World.Elapsed + faults.WallOffset;
+    public override DateTimeOffset GetUtcNow() =>
+        Beginning + process.World.Elapsed + faults.WallOffset + (IsAgreed ? faults.Lead : TimeSpan.Zero);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

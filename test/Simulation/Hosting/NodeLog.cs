@@ -14,6 +14,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
 {
     private const int BrokenReplica = 1300;
     private const int DamagedRun = 1150;
+    private const int NotReaped = 2700;
 
     /// <summary>Whether a fault of the disk or the network can cause an exception.</summary>
     public static bool IsExpected(Exception exception) =>
@@ -52,6 +53,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
         var isExplained = eventId.Id switch
         {
             BrokenReplica or DamagedRun => IsExplained(formatter(state, exception)),
+            NotReaped => !Names(formatter(state, exception), "Exception:"), // the reaper passes it on as text
             _ => exception is null || (IsExpected(exception) && IsExplained(exception.Message)),
         };
         if (!isExplained)

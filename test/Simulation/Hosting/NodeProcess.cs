@@ -32,7 +32,8 @@ internal sealed class NodeProcess
         var (profile, disk) = (cluster.Profile, machine.Disk);
         Process = new(cluster.World, Name, random) { HasStopped = () => disk.Crashed };
         Time = new NodeClock(Process, machine.Clocks, random);
-        Timestamps = new(Time, Profile.MaxClockOffset);
+        var agreed = new NodeClock(Process, machine.Clocks, random) { IsAgreed = true };
+        Timestamps = new(agreed, Profile.MaxClockOffset);
         _health = new(Name, profile.Control, () => profile.DeadNodeTimeout);
         (Calls, Coordinators) = (new(cluster, this, random), new(cluster, this));
         Node = new(
@@ -48,7 +49,7 @@ internal sealed class NodeProcess
                     MaxScannedCatalogRows = random.Next(3) == 0 ? profile.Bounds.MaxScannedCatalogRows : 0,
                 },
                 Time = Time,
-                DatabaseTime = Time,
+                DatabaseTime = agreed,
                 Clock = Timestamps,
                 Files = disk,
                 Nodes = Calls,

@@ -56,19 +56,21 @@ internal sealed class LeaseHolder(SimulatedCluster cluster, ClientProcess proces
         {
             ReleasedAt = cluster.World.Elapsed;
             process.Start(() => PutOneAsync(id));
-            if (
-                await CallAsync("end", async parts => new CallAnswer(
-                    await parts.Leases.EndAsync(id, Timeout, None),
-                    Thrown: null
-                )) is
-                { Result: null }
-            )
+            if (await TryEndAsync(id))
                 EndedAt = cluster.World.Elapsed;
             await process.PauseAsync(timeToLive); // its renewals and puts must be refused now
         }
 
         Stop();
     }
+
+    /// <summary>Success has no result of its own, so it travels in an answer.</summary>
+    private async Task<bool> TryEndAsync(string id) =>
+        await CallAsync("end", async parts => new CallAnswer(
+            await parts.Leases.EndAsync(id, Timeout, None),
+            Thrown: null
+        ))
+            is { Result: null };
 
     private async Task RenewAsync(string id, TimeSpan timeToLive, bool isPunctual)
     {

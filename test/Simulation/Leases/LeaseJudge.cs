@@ -20,28 +20,21 @@ internal sealed class LeaseJudge(LeaseCluster cluster, TimeSpan calmSince)
 
     public int KeysDeleted => _stays.Count(stay => stay.IsDeleted);
 
-    /// <summary>Returns the broken promises.</summary>
-    public IEnumerable<string> Judge(IEnumerable<LeaseHolder> holders)
+    /// <summary>Returns the first broken promise of the run; null if all hold.</summary>
+    public string? FindViolation(IEnumerable<LeaseHolder> holders)
     {
         Array.ForEach(Keyspaces, ReadKeys);
-        return cluster
-            .Scan(LeaseCluster.Leases)
-            .Select(row => $"'{row}' outlives all holders")
-            .Concat(
-                _stays
-                    .Where(stay => stay is { Lease: "", IsDeleted: true })
-                    .Select(stay => $"{stay.Key} is deleted, and belongs to no lease")
-            )
-            .Concat(
-                holders
-                    .Where(holder => holder.Lease is not null)
-                    .SelectMany(holder => Judge(holder, holder.Lease!.Value))
-            );
+        var rows = cluster.Scan(LeaseCluster.Leases);
+        return cluster.Nodes.HasFailed ? cluster.Nodes.World.Failures[0]
+            : rows is [var row, ..] ? $"'{row}' outlives all holders"
+            : _stays.Find(each => each is { Lease: "", IsDeleted: true }) is { } stay
+                ? $"{stay.Key} is deleted, and belongs to no lease"
+            : holders.SelectMany(holder => holder.Lease is { } lease ? Judge(holder, lease) : []).FirstOrDefault();
     }
 
     private void ReadKeys(string keyspace)
     {
-        cluster.Scan(keyspace);
+        cluster.Scan(keyspace); // after it the range has a leader, and no intents
         foreach (var key in Keys.TakeWhile(_ => !cluster.Nodes.HasFailed))
         {
             var versions = cluster.Nodes.VersionsOf(keyspace, Encoding.ASCII.GetBytes(key));
@@ -65,6 +58,13 @@ internal sealed class LeaseJudge(LeaseCluster cluster, TimeSpan calmSince)
     {
         var life = cluster.LifeOf(lease);
         var end = life.FindIndex(version => version.Value is null);
+        var removal = cluster.Nodes.VersionsOf(LeaseCluster.Leases, lease.Ended).Find(version => version.Value is null);
+        if (end < 1 || removal is null)
+        {
+            yield return $"lease {lease.Name} is gone, and was never marked as ended";
+            yield break;
+        }
+
         var (renewed, ended) = (TrueTimeOf(life[end - 1].Commit), life[end].Commit);
         if (life.Skip(end).Any(version => version.Value is not null))
             yield return $"lease {lease.Name} lives again";
@@ -75,9 +75,7 @@ internal sealed class LeaseJudge(LeaseCluster cluster, TimeSpan calmSince)
                 yield return $"lease {lease.Name} ends {TrueTimeOf(ended) - renewed} after its renewal";
         }
 
-        var forgotten = TrueTimeOf(
-            cluster.Nodes.VersionsOf(LeaseCluster.Leases, lease.Ended).First(version => version.Value is null).Commit
-        );
+        var forgotten = TrueTimeOf(removal.Commit);
         if (forgotten > holder.EndedAt)
             yield return $"the end of lease {lease.Name} is acknowledged, and it has rows";
         var stays = _stays.FindAll(stay => stay.Lease == lease.Name);

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
@@ -15,8 +16,8 @@ namespace GrainDb.Simulation.Leases;
 internal sealed record LeaseRunResult(string? Violation, int Renewals, int Expired, int KeysDeleted, int Refusals);
 
 /// <summary>
-/// One run: holders come and go, while the leader of their leases crashes, stands still, loses its quorum and sees its
-/// wall clock jump. Then the database is calm, and keys must go in time. At last all holders go, and nothing may stay.
+/// One run: holders come and go, while the leader of their leases crashes, stands still and loses its quorum, and
+/// the clocks jump. Then the database is calm, and keys must go in time. At last all holders go, and nothing may stay.
 /// </summary>
 internal sealed class LeaseRun(LeaseCluster cluster)
 {
@@ -49,9 +50,9 @@ internal sealed class LeaseRun(LeaseCluster cluster)
         _isOver = true;
         _holders.ForEach(holder => holder.Stop());
         Nodes.Wait(LeaseHolder.LongestTimeToLive + LeaseJudge.Lateness);
-        var broken = judge.Judge(_holders);
+        var violation = judge.FindViolation(_holders);
         return new(
-            Nodes.World.Failures.Concat(broken).FirstOrDefault(),
+            violation,
             _holders.Sum(holder => holder.Renewals),
             judge.Expired,
             judge.KeysDeleted,
@@ -84,6 +85,7 @@ internal sealed class LeaseRun(LeaseCluster cluster)
             () =>
                 Nodes.Network.Drops = message =>
                     message.Request is RangeMessage { Content: RangeCommit or RangePrepare },
+            () => Nodes.Network.HoldsUp = DelayWrites,
             cluster.JumpClocks,
         ];
         var kind = Nodes.Random.Next(harms.Length);
@@ -95,4 +97,10 @@ internal sealed class LeaseRun(LeaseCluster cluster)
         foreach (var machine in Nodes.Machines.Where(machine => !machine.IsUp))
             machine.Start();
     }
+
+    /// <summary>Some writes arrive after their sender has given up, and some of their answers do.</summary>
+    private TimeSpan DelayWrites(Message message) =>
+        (message.Request ?? message.Content) is RangeMessage { Content: RangeWrite } && Nodes.Random.Next(10) == 0
+            ? TimeSpan.FromSeconds(Nodes.Random.NextDouble())
+            : TimeSpan.Zero;
 }

@@ -85,7 +85,9 @@ internal sealed class StepClient(SimulatedCluster cluster, ClientProcess process
         public EffectPlan Undo(KnownRows rows, JsonElement output) => Count(Counters[1]);
 
         public string? FindFault(long? actions, long? undos) =>
-            actions > 1 || undos > actions ? "takes effect twice"
+            actions is null || undos is null ? "has a count that is no number"
+            : actions > 1 || undos > 1 ? "takes effect twice"
+            : undos > actions ? "is undone without an action"
             : Answers.Exists(answer => answer.Status == SagaCallStatus.Bug) ? "is called a bug"
             : actions == 0 && Answers.Contains((false, SagaCallStatus.Completed)) ? "is completed without an effect"
             : actions == 1 && Answers.Contains((false, SagaCallStatus.Rejected)) ? "is rejected, and has an effect"

@@ -43,25 +43,6 @@ internal sealed class ObservedTransaction(TransactionCoordinator transaction, Is
         return result;
     }
 
-    /// <summary>Reads all keys of an interval that the test uses; those that do not come back are absent.</summary>
-    public async Task<ScanResult> ScanAsync(string keyspace, IEnumerable<string> keys)
-    {
-        var result = await transaction.ScanAsync(
-            keyspace,
-            new ScanQuery(default, null, default, 1000, Reverse: false, KeysOnly: false, null),
-            Timeout,
-            CancellationToken.None
-        );
-        if (result.Failure is null)
-        {
-            var found = result.Items.ToDictionary(item => Encoding.UTF8.GetString(item.Key.Span), item => item.Version);
-            foreach (var key in keys.Where(key => !Writes.Contains((keyspace, key))))
-                Reads[(keyspace, key)] = found.GetValueOrDefault(key);
-        }
-
-        return result;
-    }
-
     public async Task<Failure?> WriteAsync(string keyspace, string key, string value)
     {
         var failure = await transaction.WriteAsync(keyspace, Put(key, value), Timeout, CancellationToken.None);

@@ -152,10 +152,11 @@ internal sealed class TransactionCluster : IDisposable
     /// <summary>The newest value of a key; null when there is none.</summary>
     public string? Newest(string keyspace, string key) => Versions(keyspace, key).LastOrDefault()?.Value;
 
-    /// <summary>The versions that a transaction made of the keys a to z in <c>ordered</c>.</summary>
+    /// <summary>The versions that a transaction made of the keys a to z.</summary>
     public IEnumerable<(string Key, HeldVersion Version)> VersionsOf(TransactionId transaction) =>
+        from placed in Keyspaces
         from key in Enumerable.Range('a', 26).Select(char.ConvertFromUtf32)
-        from version in Versions(Ordered.Name, key)
+        from version in Versions(placed.Keyspace.Name, key)
         where version.Writer == transaction
         select (key, version);
 
