@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Catalog;
 /// keys, until the caller's time or <see cref="RetryTimeout"/> is over. The node's own loops use
 /// <see cref="ICatalog"/>: they come again anyway.
 /// </summary>
-internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
+internal sealed class MetaRequests(ICatalog catalog, TimeProvider time)
 {
     /// <summary>
     /// Most time of one step, however late the caller's deadline is. An election takes a second or two.
@@ -21,7 +21,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
 
     /// <inheritdoc cref="ICatalog.RefreshAsync"/>
     public Task<CatalogSnapshot> RefreshAsync(CancellationToken cancellationToken) =>
-        RunAsync(() => meta.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
+        RunAsync(() => catalog.RefreshAsync(cancellationToken), cancellationToken, isRead: true);
 
     /// <summary>The same, but in a region that is cut off from the catalog it returns the last known view.</summary>
     public async Task<CatalogSnapshot> RefreshUnlessCutOffAsync(CancellationToken cancellationToken)
@@ -31,7 +31,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
             return await RefreshAsync(cancellationToken);
         }
         catch (GrainDbException exception)
-            when (exception.Failure.Code == ErrorCode.RegionUnreachable && meta.Current is { } last)
+            when (exception.Failure.Code == ErrorCode.RegionUnreachable && catalog.Current is { } last)
         {
             return last;
         }
@@ -52,13 +52,13 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
         CancellationToken cancellationToken
     )
     {
-        if (meta.Current?.FindActive(name) is { } known)
+        if (catalog.Current?.FindActive(name) is { } known)
             return known;
         var isNew = await TryRefreshAsync(timeout, cancellationToken);
-        return meta.Current?.FindActive(name) is { } map ? map
+        return catalog.Current?.FindActive(name) is { } map ? map
             : isNew ? null
             : throw new GrainDbException(
-                meta.CutOffFailure
+                catalog.CutOffFailure
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         $"this node does not know keyspace '{name}' and cannot look it up, "
@@ -70,26 +70,25 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
     /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
     public async Task<bool> TryChangeAsync(
         CatalogSnapshot based,
-        CatalogRow catalog,
+        CatalogRow row,
         IEnumerable<MetaChange> changes,
         CancellationToken cancellationToken
-    ) => (await TryChangeAsync(based, catalog, changes, idempotency: null, cancellationToken)).IsDone;
+    ) => (await TryChangeAsync(based, row, changes, idempotency: null, cancellationToken)).IsDone;
 
     /// <inheritdoc cref="ICatalog.TryChangeAsync"/>
     public Task<MetaChangeResult> TryChangeAsync(
         CatalogSnapshot based,
-        CatalogRow catalog,
+        CatalogRow row,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) =>
-        RunAsync(() => meta.TryChangeAsync(based, catalog, changes, idempotency, cancellationToken), cancellationToken);
+    ) => RunAsync(() => catalog.TryChangeAsync(based, row, changes, idempotency, cancellationToken), cancellationToken);
 
     /// <inheritdoc cref="ICatalog.FindRepeatedAsync"/>
     public Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
         IdempotencyStamp idempotency,
         CancellationToken cancellationToken
-    ) => RunAsync(() => meta.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
+    ) => RunAsync(() => catalog.FindRepeatedAsync(idempotency, cancellationToken), cancellationToken);
 
     /// <summary>
     /// The same for a step of several reads and conditional writes, which can be run again from its beginning.
@@ -117,7 +116,7 @@ internal sealed class MetaRequests(ICatalog meta, TimeProvider time)
             catch (GrainDbException exception)
                 when (exception.Failure is { Outcome: Outcome.NotApplied, Code: ErrorCode.Unavailable })
             {
-                failed = meta.MissingVoters is { } loss
+                failed = catalog.MissingVoters is { } loss
                     ? new(exception.Failure with { Detail = $"{exception.Failure.Detail}; {loss}" })
                     : exception;
             }

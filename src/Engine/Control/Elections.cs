@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Control;
 
 /// <summary>The two ways to ask for an election. Neither waits for it.</summary>
-internal sealed class Elections(INodes nodes, ICatalog meta, LeaderFinder finder)
+internal sealed class Elections(INodes nodes, ICatalog catalog, LeaderFinder finder)
 {
     /// <summary>Asks the range's nodes to campaign, one after the other, unless one leads.</summary>
     public void Demand(RangeId range, ElectionReason reason) => DemandAsync(range, reason).Abandon();
@@ -16,7 +16,10 @@ internal sealed class Elections(INodes nodes, ICatalog meta, LeaderFinder finder
 
     private async Task DemandAsync(RangeId range, ElectionReason reason)
     {
-        if ((meta.Find(range) ?? (await meta.RefreshAsync(CancellationToken.None)).FindRange(range)) is { } descriptor)
+        if (
+            (catalog.Find(range) ?? (await catalog.RefreshAsync(CancellationToken.None)).FindRange(range)) is
+            { } descriptor
+        )
             await finder.SearchAsync(descriptor, new LeaderNeed(reason));
     }
 }

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Control;
 internal sealed class LeaderCampaign(
     INodes nodes,
     ILeaderHost host,
-    ICatalog meta,
+    ICatalog catalog,
     SplitCatalog splits,
     RangeObserver observer,
     HybridLogicalClock clock,
@@ -26,9 +26,9 @@ internal sealed class LeaderCampaign(
         try
         {
             // The caller may know sooner that the range has moved here. The catalog cannot be asked about itself.
-            if (range != RangeId.Meta && !MayBeLedHere(meta.Find(range)))
-                await meta.RefreshAsync(CancellationToken.None);
-            if (meta.Find(range) is not { } descriptor || descriptor.On(nodes.Self) is null)
+            if (range != RangeId.Meta && !MayBeLedHere(catalog.Find(range)))
+                await catalog.RefreshAsync(CancellationToken.None);
+            if (catalog.Find(range) is not { } descriptor || descriptor.On(nodes.Self) is null)
                 return Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} has no replica on node {nodes.Self}");
             var failure = await RunAsync(descriptor, reason);
             var applied = host.FindOpen(range)?.Replica.Bound?.Generation ?? 0;
@@ -38,7 +38,7 @@ internal sealed class LeaderCampaign(
             // The range was split. This node has not heard of it, or the last leader died before it could tell the
             // catalog.
             await splits.DivideAsync(range, applied, CancellationToken.None);
-            return meta.Find(range) is { } divided && divided.Generation > descriptor.Generation
+            return catalog.Find(range) is { } divided && divided.Generation > descriptor.Generation
                 ? await RunAsync(divided, reason)
                 : failure;
         }
@@ -51,11 +51,11 @@ internal sealed class LeaderCampaign(
     private static Failure Unavailable(string detail) => Failure.NotApplied(ErrorCode.Unavailable, detail);
 
     private bool MayBeLedHere(RangeDescriptor? range) =>
-        range?.On(nodes.Self) is not null && meta.Current?.FindKeyspace(range.Keyspace) is { MayBeLed: true };
+        range?.On(nodes.Self) is not null && catalog.Current?.FindKeyspace(range.Keyspace) is { MayBeLed: true };
 
     private async Task<Failure?> RunAsync(RangeDescriptor range, ElectionReason reason)
     {
-        var map = meta.Current?.FindKeyspace(range.Keyspace);
+        var map = catalog.Current?.FindKeyspace(range.Keyspace);
         if (range.Id != RangeId.Meta && map is not { MayBeLed: true })
             return Failure.NotApplied(ErrorCode.RangeMoved, $"keyspace '{range.Keyspace}' is not active");
         if (map is { Keyspace.Family: KeyspaceFamily.Eventual })
@@ -66,7 +66,7 @@ internal sealed class LeaderCampaign(
         if (nodes.FindCutOff(range) is { } region)
             return Unavailable($"range {range.Id} has no majority without region {region}");
 
-        if (meta.Current is null && await IsRecoveredElsewhereAsync(range))
+        if (catalog.Current is null && await IsRecoveredElsewhereAsync(range))
             return Unavailable($"the catalog was recovered without node {nodes.Self}");
         await host.AttemptEndedAsync(range.Id, options.TransferGrace); // a handover may be under way
         var refusal = clock.IsSettled
@@ -85,7 +85,7 @@ internal sealed class LeaderCampaign(
     /// <summary>
     /// Lost nodes that return may be a majority of the old catalog. So a starting node asks the others.
     /// </summary>
-    private async Task<bool> IsRecoveredElsewhereAsync(RangeDescriptor catalog)
+    private async Task<bool> IsRecoveredElsewhereAsync(RangeDescriptor catalogRange)
     {
         var answers = await Task.WhenAll(
             nodes
@@ -94,6 +94,6 @@ internal sealed class LeaderCampaign(
                     nodes.GetMetaKnowledgeAsync(node).OrDefaultAsync(options.LeaderWait, time, CancellationToken.None)
                 )
         );
-        return Array.Exists(answers, answer => answer?.MetaRange.Generation > catalog.Generation);
+        return Array.Exists(answers, answer => answer?.MetaRange.Generation > catalogRange.Generation);
     }
 }

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Control;
 /// Writes splits into the catalog. Each step is one conditional write, so whoever does it twice, or too late,
 /// changes nothing.
 /// </summary>
-internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
+internal sealed class SplitCatalog(ICatalog catalog, TimeProvider time)
 {
     /// <summary>Gives both parts of a range their rows. Call it only when the split is in the range's log.</summary>
     /// <exception cref="GrainDbException">The catalog cannot be read or written.</exception>
@@ -32,7 +32,7 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
     )
     {
         SplitRow? claimed = null;
-        return await meta.UpdateAsync(Claim, cancellationToken) ? claimed : null;
+        return await catalog.UpdateAsync(Claim, cancellationToken) ? claimed : null;
 
         IEnumerable<MetaChange> Claim(CatalogSnapshot snapshot)
         {
@@ -61,7 +61,7 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
         Func<SplitRow, RangeDescriptor, bool> isLogged,
         CancellationToken cancellationToken
     ) =>
-        meta.UpdateAsync(
+        catalog.UpdateAsync(
             snapshot =>
                 snapshot.FindSplit(range) is { IsDivided: false } split
                 && snapshot.FindRange(range) is { } old
@@ -76,7 +76,7 @@ internal sealed class SplitCatalog(ICatalog meta, TimeProvider time)
         Func<SplitRow, bool> mayRemove,
         CancellationToken cancellationToken
     ) =>
-        meta.UpdateAsync(
+        catalog.UpdateAsync(
             snapshot =>
                 snapshot.FindSplit(split.Range) is { } found && found.New.Id == split.New.Id && mayRemove(found)
                     ? [MetaChange.Delete(MetaRows.SplitKey(split.Range))]

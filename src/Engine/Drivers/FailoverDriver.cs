@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Drivers;
 /// </summary>
 internal sealed class FailoverDriver(
     IReplicaStore store,
-    CatalogCache meta,
+    CatalogCache catalog,
     FailoverFence fence,
     ResolutionQueue resolutions,
     SuccessorFilling filling,
@@ -28,7 +28,7 @@ internal sealed class FailoverDriver(
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
-        if (meta.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
+        if (catalog.Current is not { } snapshot || fence.Observe(snapshot).IsZero)
             return;
         await Task.WhenAll(
             store.Ranges.Where(range => snapshot.FindSuccession(range) is not null).Select(store.StopAsync)

@@ -10,13 +10,13 @@ namespace GrainDb.Engine.Drivers;
 internal sealed class JobDriver(
     IJob job,
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     ControlOptions options,
     TimeProvider time,
     ILoggerFactory logs
 ) : BackgroundLoop(time, logs.CreateLogger(job.GetType()))
 {
-    private readonly JobScheduler _scheduler = new(job, nodes, meta, options, time);
+    private readonly JobScheduler _scheduler = new(job, nodes, catalog, options, time);
     private readonly IJob _job = job;
 
     public override string Name => _job.GetType().Name;

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Jobs;
 /// </summary>
 internal sealed class BackupCleanUp(
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     TimeProvider databaseTime,
     ILogger<BackupCleanUp> logger
 ) : IJob
@@ -45,7 +45,8 @@ internal sealed class BackupCleanUp(
             ? [Write([Put(failed with { AreDefaultsBack = true })])]
             : [];
 
-        JobStep Write(IEnumerable<MetaChange> rows) => Step(stopping => meta.TryWriteAsync(snapshot, rows, stopping));
+        JobStep Write(IEnumerable<MetaChange> rows) =>
+            Step(stopping => catalog.TryWriteAsync(snapshot, rows, stopping));
     }
 
     /// <summary>Only a restore of everything has keyspaces of the system.</summary>
@@ -65,7 +66,7 @@ internal sealed class BackupCleanUp(
             return;
         var failed = row.Job with { State = BackupJobState.Failed, Error = why, EndedAt = databaseTime.GetUtcNow() };
         if (
-            await meta.UpdateAsync(
+            await catalog.UpdateAsync(
                 now =>
                     now.RunningJob is { } still && (still.Job.Id, still.RenewedAt) == (row.Job.Id, row.RenewedAt)
                         ? [Put(still with { Job = failed })]

@@ -7,7 +7,7 @@ namespace GrainDb.Engine.Jobs;
 /// Runs the steps of one job on one node. It repeats a failed step after a pause, for as long as the job names it. It
 /// logs each reason once, because a step may wait for a lost node for days. One caller ticks it.
 /// </summary>
-internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog meta, ControlOptions options, TimeProvider time)
+internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog catalog, ControlOptions options, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Queue<JobStep> _waiting = new();
@@ -23,7 +23,7 @@ internal sealed class JobScheduler(IJob job, INodes nodes, ICatalog meta, Contro
     /// <returns>How many steps have failed since the last tick.</returns>
     public int Tick(CancellationToken stopping)
     {
-        List<JobStep> due = meta.Current is { } snapshot && IsRunner(snapshot) ? [.. job.Next(snapshot)] : [];
+        List<JobStep> due = catalog.Current is { } snapshot && IsRunner(snapshot) ? [.. job.Next(snapshot)] : [];
         lock (_gate)
         {
             if (due.Count + _waiting.Count + _failed.Count > 0)

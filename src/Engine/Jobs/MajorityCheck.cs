@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Jobs;
 /// no range that has one.
 /// </summary>
 internal sealed class MajorityCheck(
-    ICatalog meta,
+    ICatalog catalog,
     INodes nodes,
     LeaderFinder finder,
     Elections elections,
@@ -38,7 +38,7 @@ internal sealed class MajorityCheck(
     {
         TimeBudget? budget = null;
         while (
-            meta.Current is { } snapshot
+            catalog.Current is { } snapshot
             && await FindLossAsync(snapshot, rangesOf(snapshot), cancellationToken) is var (range, loss)
         )
         {

@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Jobs;
 internal sealed class Supervision(
     INodes nodes,
     ILeaderHost host,
-    ICatalog meta,
+    ICatalog catalog,
     RangeObserver observer,
     RangeSupervisors supervisors,
     LeaderHandover handover,
@@ -49,7 +49,7 @@ internal sealed class Supervision(
     /// <param name="stopping">The node stops.</param>
     public void Tick(Action<Exception> report, CancellationToken stopping)
     {
-        if (meta.Current is { } snapshot && !ReferenceEquals(snapshot, _alwaysLed.Of))
+        if (catalog.Current is { } snapshot && !ReferenceEquals(snapshot, _alwaysLed.Of))
             _alwaysLed = (snapshot, [.. AlwaysLedRanges.On(snapshot, nodes.Self)]);
         HashSet<RangeId> ranges = [.. host.OpenRanges, .. _alwaysLed.Ranges];
         _coldCampaigns = 0;
@@ -138,7 +138,7 @@ internal sealed class Supervision(
     {
         try
         {
-            await meta.RefreshAsync(stopping);
+            await catalog.RefreshAsync(stopping);
         }
         catch (GrainDbException)
         {

@@ -20,7 +20,7 @@ internal sealed partial class NodeRegistration(
     INodes nodes,
     NodeStorage storage,
     NodeReplicas replicas,
-    CatalogCache meta,
+    CatalogCache catalog,
     MetaFormation formation,
     LeaderRoutes routes,
     ILogger<NodeRegistration> logger
@@ -38,7 +38,7 @@ internal sealed partial class NodeRegistration(
     {
         if (!await storage.Admission.WaitAsync(cancellationToken))
             return "the node has not started";
-        if (meta.IsSuperseded)
+        if (catalog.IsSuperseded)
         {
             await Task.WhenAll(storage.KnownRanges().Select(range => replicas.HostOf(range).RetireAsync(range)));
             return CatalogCache.Superseded;
@@ -78,25 +78,28 @@ internal sealed partial class NodeRegistration(
         var notFormed = await formation.FormAsync(cancellationToken);
         try
         {
-            return await meta.RefreshAsync(cancellationToken);
+            return await catalog.RefreshAsync(cancellationToken);
         }
         catch (GrainDbException) when (formation.MayCreateDatabase)
         {
             // The condition of the write ensures that only one database is created. If there already is one, the write
             // is refused.
-            var keyspace = SystemKeyspaces.MetaKeyspace with { ReplicationFactor = meta.MetaRange.Replicas.Length };
-            await meta.TryCreateAsync(
+            var keyspace = SystemKeyspaces.MetaKeyspace with
+            {
+                ReplicationFactor = catalog.MetaRange.Replicas.Length,
+            };
+            await catalog.TryCreateAsync(
                 new CatalogRow(nodes.NewId(), CatalogRow.FirstRangeId, RingVersion: 0) { Regions = [node.Region] },
                 [
                     MetaChange.Put(
                         MetaRows.KeyspaceKey(SystemKeyspaces.Meta),
                         new KeyspaceRow(keyspace, KeyspaceState.Active)
                     ),
-                    MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), meta.MetaRange),
+                    MetaChange.Put(MetaRows.RangeKey(RangeId.Meta), catalog.MetaRange),
                 ],
                 cancellationToken
             );
-            return await meta.RefreshAsync(cancellationToken);
+            return await catalog.RefreshAsync(cancellationToken);
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
@@ -159,18 +162,18 @@ internal sealed partial class NodeRegistration(
                 && ClusterFormat.RaiseWith(snapshot, snapshot.Catalog, []) is null
             )
                 return snapshot;
-            var catalog = snapshot.Catalog with
+            var catalogRow = snapshot.Catalog with
             {
                 RingVersion = snapshot.Catalog.RingVersion + (known is null ? 1 : 0),
                 Regions = [.. snapshot.Regions.Union([row.Region], StringComparer.Ordinal)],
             };
-            await meta.TryChangeAsync(
+            await catalog.TryChangeAsync(
                 snapshot,
-                catalog,
+                catalogRow,
                 [MetaChange.Put(MetaRows.NodeKey(node.Name), row)],
                 cancellationToken
             );
-            snapshot = meta.Current!;
+            snapshot = catalog.Current!;
         }
     }
 

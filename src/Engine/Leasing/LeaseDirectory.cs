@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Leases;
 namespace GrainDb.Engine.Leasing;
 
 /// <summary>Leases as this node shows them to operators.</summary>
-internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache meta, TimeProvider time) : ILeaseDirectory
+internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache catalog, TimeProvider time) : ILeaseDirectory
 {
     private readonly LeaseListing _listing = new(ranges, time);
     private readonly LeaseOperations _operations = new(ranges);
@@ -22,8 +22,8 @@ internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache meta, Tim
     )
     {
         var budget = new TimeBudget(time, timeout);
-        await meta.TryRefreshAsync(timeout / 4, cancellationToken);
-        var snapshot = meta.Current
+        await catalog.TryRefreshAsync(timeout / 4, cancellationToken);
+        var snapshot = catalog.Current
             ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, "the catalog does not answer"));
         var keyspaces = snapshot
             .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)

@@ -18,9 +18,9 @@ namespace GrainDb.Engine.Leasing;
 /// </summary>
 internal sealed class LeaseHomes(
     INodeSettings node,
-    CatalogCache meta,
+    CatalogCache catalog,
     INodes nodes,
-    KeyspaceCatalog catalog,
+    KeyspaceCatalog keyspaces,
     TimeProvider time
 )
 {
@@ -37,7 +37,7 @@ internal sealed class LeaseHomes(
         LeaseHome.OfRegion(
             nodes.HasLinkedRegions
             && !node.IsWitness
-            && meta.Current is { } snapshot
+            && catalog.Current is { } snapshot
             && snapshot.Regions.ElementAtOrDefault(0) != node.Region
                 ? node.Region
                 : null
@@ -45,7 +45,7 @@ internal sealed class LeaseHomes(
 
     /// <summary>The home of a lease for a key; null if this node knows no such strong keyspace.</summary>
     public LeaseHome? Of(LeasedKey key) =>
-        meta.Current is { } snapshot ? LeaseHome.OfKey(snapshot, key.Keyspace, key.Key.Span) : null;
+        catalog.Current is { } snapshot ? LeaseHome.OfKey(snapshot, key.Keyspace, key.Key.Span) : null;
 
     /// <summary>The keyspace of a lease with a valid id. It may not exist.</summary>
     public static string KeyspaceOf(string id) => SystemKeyspaces.LeasesOf(LeaseId.RegionOf(id));
@@ -55,7 +55,7 @@ internal sealed class LeaseHomes(
     public async ValueTask<Failure?> EnsureAsync(LeaseHome home, TimeBudget budget, CancellationToken cancellationToken)
     {
         var name = home.Keyspace.Name;
-        while (meta.Current?.FindActive(name) is null)
+        while (catalog.Current?.FindActive(name) is null)
         {
             Failure? failure;
             try
@@ -68,7 +68,7 @@ internal sealed class LeaseHomes(
             }
 
             if (
-                meta.Current?.FindActive(name) is null
+                catalog.Current?.FindActive(name) is null
                 && (
                     failure?.Code == ErrorCode.RegionUnreachable
                     || !await budget.TryPauseAsync(RetryPause, cancellationToken)
@@ -92,13 +92,13 @@ internal sealed class LeaseHomes(
     private async Task<Failure?> CreateAsync(KeyspaceDescriptor keyspace)
     {
         // The default keyspace is created only while the database has no other.
-        if (meta.Current is not { Catalog.IsFresh: false })
+        if (catalog.Current is not { Catalog.IsFresh: false })
             return Unavailable("the database is being created");
         try
         {
-            if (meta.CutOffFailure is { } refused)
+            if (catalog.CutOffFailure is { } refused)
                 return refused;
-            await catalog.EnsureAsync(keyspace, CancellationToken.None);
+            await keyspaces.EnsureAsync(keyspace, CancellationToken.None);
             return null;
         }
         catch (Exception exception) when (exception is GrainDbException || nodes.IsCallFailure(exception))

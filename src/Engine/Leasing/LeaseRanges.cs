@@ -15,12 +15,12 @@ namespace GrainDb.Engine.Leasing;
 internal sealed class LeaseRanges(
     IKeyValueStore keys,
     SystemTransactions transactions,
-    CatalogCache meta,
+    CatalogCache catalog,
     RangeRouter router
 ) : ILeaseRanges
 {
     public RangeId? RangeOf(string keyspace, ReadOnlyMemory<byte> key) =>
-        meta.Current?.FindActive(keyspace) is { } map ? map.Find(map.RoutingKeyOf(key).Span).Id : null;
+        catalog.Current?.FindActive(keyspace) is { } map ? map.Find(map.RoutingKeyOf(key).Span).Id : null;
 
     public ValueTask<WriteResult> WriteAsync(
         string keyspace,
@@ -70,10 +70,10 @@ internal sealed class LeaseRanges(
         CancellationToken cancellationToken
     )
     {
-        var fence = new WriteFence(meta);
+        var fence = new WriteFence(catalog);
         if (fence.Refusal is { } fenced)
             return WriteResult.Failed(fenced);
-        var attempts = new WriteAttempts(meta.NewWriteId(), HasKey: idempotency is not null);
+        var attempts = new WriteAttempts(catalog.NewWriteId(), HasKey: idempotency is not null);
         return fence.Confirm(
             await router.WriteAsync(attempts, AttemptAsync, budget, cancellationToken, snapshot =>
                 snapshot.FindActive(keyspace)?.Ranges ?? []

@@ -19,7 +19,7 @@ internal sealed class LeaseStore(
     ILeaseRanges ranges,
     RefusalRanges refusals,
     LeaseHomes homes,
-    CatalogCache meta,
+    CatalogCache catalog,
     MemoryGuard memory,
     CoordinatorContext clients,
     int maxKeys,
@@ -31,7 +31,7 @@ internal sealed class LeaseStore(
         ranges,
         LeaseHomes.KeyspaceOf,
         maxKeys,
-        () => meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false,
+        () => catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false,
         time
     );
 

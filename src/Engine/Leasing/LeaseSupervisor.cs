@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Leasing;
 /// </summary>
 internal sealed partial class LeaseSupervisor(
     INodeSettings node,
-    CatalogCache meta,
+    CatalogCache catalog,
     LocalRanges local,
     ILeaseRanges ranges,
     TimeProvider time,
@@ -64,7 +64,7 @@ internal sealed partial class LeaseSupervisor(
 
     private RangeDescriptor[] FindRanges()
     {
-        if (meta.Current is { } snapshot && !ReferenceEquals(snapshot, _found.Of))
+        if (catalog.Current is { } snapshot && !ReferenceEquals(snapshot, _found.Of))
         {
             var names = snapshot.KeyspaceRows.Select(row => row.Keyspace.Name).Where(SystemKeyspaces.HasLeases);
             _found = (snapshot, [.. names.SelectMany(name => snapshot.FindActive(name)?.Ranges ?? [])]);

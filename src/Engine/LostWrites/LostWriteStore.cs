@@ -31,7 +31,7 @@ namespace GrainDb.Engine.LostWrites;
 /// <c>u8 0 | transaction</c>, and the intents of such a transaction are listed as versions.
 /// </summary>
 internal sealed class LostWriteStore(
-    CatalogCache meta,
+    CatalogCache catalog,
     MetaRequests requests,
     KeyspaceCatalog keyspaces,
     SystemTransactions transactions,
@@ -99,11 +99,11 @@ internal sealed class LostWriteStore(
         // An old view may lack a failover, and the list would look complete.
         var budget = new TimeBudget(time, timeout);
         if (
-            meta.Current is not { Regions.Count: <= 1, Failovers.Count: 0 }
+            catalog.Current is not { Regions.Count: <= 1, Failovers.Count: 0 }
             && !await requests.TryRefreshAsync(budget.Left, cancellationToken)
         )
             throw new GrainDbException(
-                meta.CutOffFailure
+                catalog.CutOffFailure
                     ?? Failure.NotApplied(
                         ErrorCode.Unavailable,
                         "the catalog did not tell whether the keyspace was failed over; try again"
@@ -111,7 +111,7 @@ internal sealed class LostWriteStore(
             );
 
         // The view comes before the rows: a node that it does not miss has stored all of its writes.
-        if (meta.Current is not { } snapshot || snapshot.FindActive(keyspace) is not { Failovers.Count: > 0 } map)
+        if (catalog.Current is not { } snapshot || snapshot.FindActive(keyspace) is not { Failovers.Count: > 0 } map)
             return new([], Next: null, []);
         var missing = map
             .Failovers.SelectMany(failover => failover.Unlisted)
@@ -271,16 +271,16 @@ internal sealed class LostWriteStore(
     {
         // It gets readers like the other system keyspaces, so it is failed over with its home. The home of an earlier
         // failover may be lost by now.
-        var home = meta.Current is { Failovers: [.., var newest] } ? newest.To : failover.To;
+        var home = catalog.Current is { Failovers: [.., var newest] } ? newest.To : failover.To;
         if (
-            meta.Current?.FindKeyspace(SystemKeyspaces.Lost) is var known
+            catalog.Current?.FindKeyspace(SystemKeyspaces.Lost) is var known
             && known is not { State: KeyspaceState.Active }
         )
             await keyspaces.EnsureAsync(
                 known?.Keyspace
                     ?? SystemKeyspaces.LostKeyspace with
                     {
-                        Regions = meta.Current is { Regions.Count: > 1 } ? new() { Home = home } : null,
+                        Regions = catalog.Current is { Regions.Count: > 1 } ? new() { Home = home } : null,
                     },
                 cancellationToken
             );

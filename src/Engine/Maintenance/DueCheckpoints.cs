@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Maintenance;
 /// </summary>
 internal sealed class DueCheckpoints(
     NodeReplicas replicas,
-    CatalogCache meta,
+    CatalogCache catalog,
     IStorageSettings options,
     TimeProvider time,
     ILogger<DueCheckpoints> logger
@@ -46,7 +46,7 @@ internal sealed class DueCheckpoints(
         replica.ShouldCheckpoint()
         || (
             replica is RangeReplica strong
-            && SplitLeftovers.WouldBeCopied(meta.Current, strong)
+            && SplitLeftovers.WouldBeCopied(catalog.Current, strong)
             && strong.UnfinishedSplit is null
         );
 }

@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Maintenance;
 /// Raises a range's GC threshold to now minus its keyspace's retention, and collects in slices between other work.
 /// </summary>
 internal sealed class GarbageCollection(
-    CatalogCache meta,
+    CatalogCache catalog,
     NodeStorage storage,
     MemoryGuard memory,
     RunStorage runs,
@@ -129,8 +129,8 @@ internal sealed class GarbageCollection(
     }
 
     /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>
-    private bool IsHeld(string keyspace) => meta.Current?.RunningJob?.Job.Keyspaces.Contains(keyspace) ?? false;
+    private bool IsHeld(string keyspace) => catalog.Current?.RunningJob?.Job.Keyspaces.Contains(keyspace) ?? false;
 
     private KeyspaceDescriptor KeyspaceOf(RangeDescriptor range) =>
-        meta.Current?.FindKeyspace(range.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;
+        catalog.Current?.FindKeyspace(range.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;
 }

@@ -21,7 +21,7 @@ internal sealed class IdleGarbage(
     NodeStorage storage,
     MemoryGuard memory,
     HybridLogicalClock clock,
-    CatalogCache meta,
+    CatalogCache catalog,
     GarbageCollection garbage,
     IStorageSettings options,
     Elections elections,
@@ -57,7 +57,7 @@ internal sealed class IdleGarbage(
     /// <summary>Wakes at most one range, and none while it could push others out of memory.</summary>
     public void WakeOne()
     {
-        if (meta.Current is not { } snapshot || !HasRoom())
+        if (catalog.Current is not { } snapshot || !HasRoom())
             return;
         _wakes.IsDiskFull = storage.Room.FullReason is not null;
         var unloaded = snapshot

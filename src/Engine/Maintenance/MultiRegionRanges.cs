@@ -21,7 +21,7 @@ namespace GrainDb.Engine.Maintenance;
 internal sealed class MultiRegionRanges(
     INodeSettings node,
     ReplicaHost host,
-    CatalogCache meta,
+    CatalogCache catalog,
     TimeProvider time,
     ILogger<MultiRegionRanges> logger
 ) : BackgroundLoop(time, logger)
@@ -41,7 +41,7 @@ internal sealed class MultiRegionRanges(
     {
         get
         {
-            if (meta.Current is not { Regions.Count: > 1 } snapshot)
+            if (catalog.Current is not { Regions.Count: > 1 } snapshot)
                 return FrozenDictionary<RangeId, RangeDescriptor>.Empty;
             if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot))
                 return view.Ranges;

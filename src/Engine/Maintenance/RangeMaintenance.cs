@@ -20,7 +20,7 @@ internal sealed class RangeMaintenance(
     NodeReplicas replicas,
     MemoryGuard memory,
     MultiRegionRanges multiRegion,
-    CatalogCache meta,
+    CatalogCache catalog,
     GarbageCollection garbage,
     IdleGarbage idleGarbage,
     IStorageSettings options,
@@ -111,7 +111,7 @@ internal sealed class RangeMaintenance(
     private bool IsWorthUnloading(RangeId range, long bytes) =>
         bytes > 0 && range != RangeId.Meta && host.ColdStartFor(range) == TimeSpan.Zero;
 
-    private bool NeedsLeader(RangeId range) => meta.Find(range) is { } row && AlwaysLedRanges.HasTimers(row);
+    private bool NeedsLeader(RangeId range) => catalog.Find(range) is { } row && AlwaysLedRanges.HasTimers(row);
 }
 
 /// <summary>Log messages of maintenance: event ids 1100–1199.</summary>

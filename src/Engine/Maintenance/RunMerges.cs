@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Maintenance;
 internal sealed class RunMerges(
     RunStorage runs,
     NodeReplicas replicas,
-    CatalogCache meta,
+    CatalogCache catalog,
     IStorageSettings options,
     IScheduler scheduler,
     TimeProvider time,
@@ -26,7 +26,7 @@ internal sealed class RunMerges(
 
     protected override Task RoundAsync(CancellationToken stopping)
     {
-        runs.MayAmendCheckpoints = meta.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false;
+        runs.MayAmendCheckpoints = catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false;
         return runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
             ? scheduler.RunLongAsync(() => Merge(stopping))
             : Task.CompletedTask;

@@ -12,12 +12,12 @@ namespace GrainDb.Engine.Outcomes;
 /// </summary>
 internal sealed class SystemTransactions(
     CoordinatorContext context,
-    CatalogCache meta,
+    CatalogCache catalog,
     RangeRouter router,
     Action<TimeSpan, Failure?> onAnswered
 )
 {
-    private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, meta, router, onAnswered);
+    private readonly OneRequestRuns _runs = new(context with { MayWriteSystem = true }, catalog, router, onAnswered);
 
     /// <inheritdoc cref="ITransactionStore.TransactAsync"/>
     public ValueTask<TransactResult> TransactAsync(

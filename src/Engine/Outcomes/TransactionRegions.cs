@@ -8,11 +8,11 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Outcomes;
 
 /// <summary>In which regions transactions and their ranges are, and whether this node reaches them.</summary>
-internal sealed class TransactionRegions(INodes nodes, ICatalog meta)
+internal sealed class TransactionRegions(INodes nodes, ICatalog catalog)
 {
     /// <inheritdoc cref="CoordinatorContext.UnreachableRegionOf"/>
     public string? UnreachableRegionOf(RangeId range) =>
-        nodes.Health.IsAnyCutOff && meta.Current?.FindSuccessor(range) is { } found
+        nodes.Health.IsAnyCutOff && catalog.Current?.FindSuccessor(range) is { } found
             ? nodes.Health.FindCutOff(found.Replicas)
             : null;
 
@@ -29,7 +29,7 @@ internal sealed class TransactionRegions(INodes nodes, ICatalog meta)
     /// outcome in a cut.
     /// </summary>
     public int AnchorRank(RangeId range) =>
-        meta.Current is { Regions.Count: > 1 } snapshot
+        catalog.Current is { Regions.Count: > 1 } snapshot
         && snapshot.FindRange(range) is { } found
         && snapshot.RuleOf(found) is { } rule
             ? (rule.Survive == Survival.Region ? 2 : 0) + (rule.Home == nodes.Region ? 1 : 0)
@@ -40,11 +40,11 @@ internal sealed class TransactionRegions(INodes nodes, ICatalog meta)
     /// node does not know.
     /// </summary>
     public string? OriginOf(TransactionId id) =>
-        meta.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
+        catalog.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
 
     private byte? OwnPlace()
     {
-        var regions = meta.Current?.Regions ?? [];
+        var regions = catalog.Current?.Regions ?? [];
         for (var place = 0; place < regions.Count && place <= byte.MaxValue; place++)
         {
             if (regions[place] == nodes.Region)

@@ -38,7 +38,7 @@ internal sealed class Outages(FaultRun run)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Whether a request in this time waited in the kernel of a node that was paused until its death.</summary>
+    /// <summary>Whether a request in this time waited in the kernel of a node in a long pause.</summary>
     public bool WasPaused(string node, TimeSpan from, TimeSpan to) =>
         _pauses.Exists(pause => pause.Node == node && from < pause.To && to > pause.From);
 

@@ -16,7 +16,7 @@ internal sealed class DamagedReplicas(
     INodes nodes,
     IReplicaStore store,
     ILeaderHost host,
-    ICatalog meta,
+    ICatalog catalog,
     Elections elections,
     TimeProvider time,
     ILogger<DamagedReplicas> logger
@@ -81,7 +81,7 @@ internal sealed class DamagedReplicas(
         if (host.FindLeader(range) is { } leader)
             return await leader.GiveUpAsync(gaps);
         if (
-            meta.Current is not { } snapshot
+            catalog.Current is not { } snapshot
             || FindUnfilled(snapshot, range) is not { } row
             || await OpenAsync(range, row.Source.Id) is not { IsLoaded: true } source
         )
@@ -124,7 +124,7 @@ internal sealed class DamagedReplicas(
         }
 
         // Without a leader, the peers do not learn how far their logs are committed.
-        if (meta.Find(range) is not null)
+        if (catalog.Find(range) is not null)
             elections.Demand(range, ElectionReason.Repair);
         if (left != last?.Problem)
             DamageLog.Waits(logger, range, left);
@@ -132,7 +132,7 @@ internal sealed class DamagedReplicas(
 
     private ReplicaMending MendingOf(RangeReplica replica)
     {
-        var snapshot = meta.Current;
+        var snapshot = catalog.Current;
         var range = snapshot?.FindRange(replica.Range) ?? snapshot?.FindSuccession(replica.Range)?.Range;
         var peers = snapshot?.AllNodesKnow(NodeRow.FormatOf040) == true ? range?.AllReplicas : null;
         return new(

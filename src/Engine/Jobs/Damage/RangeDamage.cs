@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Jobs.Damage;
 /// </summary>
 internal sealed class RangeDamage(
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     MetaRequests requests,
     Elections elections,
     TimeProvider time,
@@ -53,7 +53,7 @@ internal sealed class RangeDamage(
         if (SystemKeyspaces.HasLeases(present.Range.Keyspace))
             await requests.RepeatAsync(
                 () =>
-                    meta.UpdateAsync(
+                    catalog.UpdateAsync(
                         now => SweepRow.ForAllKeyspaces(now, nodes.NewId().ToString("N")),
                         cancellationToken
                     ),

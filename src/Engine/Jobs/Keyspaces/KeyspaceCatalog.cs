@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Jobs.Keyspaces;
 /// </summary>
 internal sealed class KeyspaceCatalog(
     INodes nodes,
-    MetaRequests meta,
+    MetaRequests catalog,
     KeyspaceJob job,
     KeyspaceReplicas replicas,
     MajorityCheck majorities,
@@ -34,7 +34,7 @@ internal sealed class KeyspaceCatalog(
 
     public async Task<IReadOnlyList<KeyspaceDescriptor>> ListAsync(CancellationToken cancellationToken)
     {
-        var snapshot = await meta.RefreshUnlessCutOffAsync(cancellationToken);
+        var snapshot = await catalog.RefreshUnlessCutOffAsync(cancellationToken);
         return
         [
             .. snapshot
@@ -45,7 +45,7 @@ internal sealed class KeyspaceCatalog(
     }
 
     public async Task<KeyspaceDescriptor?> GetAsync(string name, CancellationToken cancellationToken) =>
-        (await meta.RefreshAsync(cancellationToken)).FindActive(name)?.Keyspace;
+        (await catalog.RefreshAsync(cancellationToken)).FindActive(name)?.Keyspace;
 
     /// <remarks>
     /// The nodes make replicas only for the data directories that are in the very view in which the keyspace is still
@@ -64,7 +64,7 @@ internal sealed class KeyspaceCatalog(
         if (
             keyspace is { Family: KeyspaceFamily.Strong, Regions: null }
             && nodes.HasLinkedRegions
-            && await meta.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot
+            && await catalog.RefreshAsync(cancellationToken) is { Rings.Count: > 1 } snapshot
             && snapshot.FindKeyspace(keyspace.Name) is null
         )
         {
@@ -126,7 +126,7 @@ internal sealed class KeyspaceCatalog(
         {
             try
             {
-                var snapshot = await meta.RefreshAsync(cancellationToken);
+                var snapshot = await catalog.RefreshAsync(cancellationToken);
                 var existing = snapshot.FindKeyspace(keyspace.Name);
                 if (repeated is { } original && existing is not { State: KeyspaceState.Creating })
                     return new KeyspaceChange(
@@ -181,7 +181,7 @@ internal sealed class KeyspaceCatalog(
         {
             try
             {
-                var snapshot = await meta.RefreshAsync(cancellationToken);
+                var snapshot = await catalog.RefreshAsync(cancellationToken);
                 if (repeated is { } original)
                     return Updated(
                         KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []),
@@ -189,7 +189,7 @@ internal sealed class KeyspaceCatalog(
                         isRepeated: true
                     );
                 var changed = KeyspacePatches.Apply(snapshot, name, patch);
-                var change = await meta.TryChangeAsync(
+                var change = await catalog.TryChangeAsync(
                     snapshot,
                     snapshot.Catalog,
                     RowsOfUpdate(snapshot, changed, patch),
@@ -267,7 +267,7 @@ internal sealed class KeyspaceCatalog(
             KeyspaceMap? asked = null;
             try
             {
-                var snapshot = await meta.RefreshAsync(cancellationToken);
+                var snapshot = await catalog.RefreshAsync(cancellationToken);
                 // It may have been created again since the first request, and must then stay.
                 if (repeated is { } original && snapshot.FindKeyspace(name) is not { IsGoing: true })
                     return new KeyspaceChange(KeyspaceAnswer.Decode(original, []), Created: false, IsRepeated: true);
@@ -284,7 +284,7 @@ internal sealed class KeyspaceCatalog(
                         $"keyspace '{name}' is not deleted, because every range needs a majority for that",
                         cancellationToken
                     );
-                    var change = await meta.TryChangeAsync(
+                    var change = await catalog.TryChangeAsync(
                         snapshot,
                         snapshot.Catalog,
                         [MetaChange.Put(existing.Keyspace, KeyspaceState.Deleting)],
@@ -360,7 +360,7 @@ internal sealed class KeyspaceCatalog(
     private async Task<ReadOnlyMemory<byte>?> FindRepeatedAsync(
         IdempotencyStamp? idempotency,
         CancellationToken cancellationToken
-    ) => idempotency is null ? null : await meta.FindRepeatedAsync(idempotency, cancellationToken);
+    ) => idempotency is null ? null : await catalog.FindRepeatedAsync(idempotency, cancellationToken);
 
     private async Task<MetaChangeResult> TryBeginAsync(
         CatalogSnapshot snapshot,
@@ -388,10 +388,10 @@ internal sealed class KeyspaceCatalog(
         var ranges = KeyspacePlacement.Place(snapshot, keyspace, region, starts, down, nodes.NewId);
         if (KeyspacePlacement.FindStarved(keyspace.Family, ranges, down) is { } starved)
             throw TooFewUp(snapshot, keyspace, starved, down);
-        var (catalog, rows) = KeyspaceJob.RowsOfNew(snapshot, keyspace, ranges);
-        return await meta.TryChangeAsync(
+        var (catalogRow, rows) = KeyspaceJob.RowsOfNew(snapshot, keyspace, ranges);
+        return await catalog.TryChangeAsync(
             snapshot,
-            catalog,
+            catalogRow,
             rows,
             KeyspaceAnswer.Put(idempotency, keyspace),
             cancellationToken

@@ -22,7 +22,7 @@ namespace GrainDb.Engine.Jobs.Keyspaces;
 /// needs a majority of every range, so it does not begin without them.
 /// </summary>
 internal sealed partial class KeyspaceJob(
-    MetaRequests meta,
+    MetaRequests catalog,
     INodes nodes,
     KeyspaceReplicas replicas,
     IRangeCloser closer,
@@ -99,13 +99,18 @@ internal sealed partial class KeyspaceJob(
             case KeyspaceState.Closed:
                 await replicas.RetireAsync(snapshot, map, cancellationToken);
                 var (rows, isLast) = KeyspaceRemoval.Next(snapshot, map);
-                return await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken) && isLast;
+                return await catalog.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken) && isLast;
             default:
                 throw new ArgumentException($"keyspace '{map.Keyspace.Name}' is {map.State}", nameof(map));
         }
 
         Task<bool> MarkAsync(KeyspaceState state) =>
-            meta.TryChangeAsync(snapshot, snapshot.Catalog, [MetaChange.Put(map.Keyspace, state)], cancellationToken);
+            catalog.TryChangeAsync(
+                snapshot,
+                snapshot.Catalog,
+                [MetaChange.Put(map.Keyspace, state)],
+                cancellationToken
+            );
     }
 
     /// <inheritdoc cref="MajorityCheck.RequireAsync" path="/exception"/>
@@ -130,7 +135,7 @@ internal sealed partial class KeyspaceJob(
     private async Task FinishAsync(string name, CancellationToken stopping)
     {
         while (
-            await meta.RefreshAsync(stopping) is var snapshot
+            await catalog.RefreshAsync(stopping) is var snapshot
             && snapshot.FindKeyspace(name) is { } map
             && IsUnfinished(map.State)
         )
@@ -167,10 +172,10 @@ internal sealed partial class KeyspaceJob(
             || ranges.Zip(map.Ranges).Any(pair => pair.First.Replicas.Length < pair.Second.Replicas.Length)
         )
             return false;
-        var (catalog, rows) = RowsOfNew(snapshot, map.Keyspace, ranges);
-        await meta.TryChangeAsync(
+        var (catalogRow, rows) = RowsOfNew(snapshot, map.Keyspace, ranges);
+        await catalog.TryChangeAsync(
             snapshot,
-            catalog,
+            catalogRow,
             map.Ranges.Select(range => MetaChange.Delete(MetaRows.RangeKey(range.Id))).Concat(rows),
             cancellationToken
         );
@@ -192,7 +197,7 @@ internal sealed partial class KeyspaceJob(
             );
             while (await Task.WhenAny(closing, Task.Delay(WatchInterval, time, cancellationToken)) != closing)
             {
-                var snapshot = await meta.RefreshAsync(cancellationToken);
+                var snapshot = await catalog.RefreshAsync(cancellationToken);
                 if (
                     !IsThere(snapshot, map)
                     || snapshot.FindKeyspace(map.Keyspace.Name)!.State != KeyspaceState.Deleting

@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 /// </summary>
 internal sealed class Balancer(
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     RangeSizes sizes,
     PartitionMoves partitions,
     RuleMoves rules,
@@ -58,7 +58,7 @@ internal sealed class Balancer(
         if (!snapshot.Lost.SetEquals(lost))
         {
             yield return Step("lost nodes", stopping =>
-                meta.TryWriteAsync(snapshot, [BalancerRow.WithLost(snapshot, lost)], stopping)
+                catalog.TryWriteAsync(snapshot, [BalancerRow.WithLost(snapshot, lost)], stopping)
             );
             yield break;
         }
@@ -69,9 +69,9 @@ internal sealed class Balancer(
             yield return Step("partitions", partitions.GoOnAsync);
         // Those two may write, so these look at the catalog again.
         if (FindDone(snapshot).Any() || FindFinishedMoves(snapshot).Any())
-            yield return Step("operations", stopping => EndAsync(meta.Current!, stopping));
+            yield return Step("operations", stopping => EndAsync(catalog.Current!, stopping));
         else if (RemoveEmptyNodes(snapshot).Any())
-            yield return Step("operations", stopping => meta.UpdateAsync(RemoveEmptyNodes, stopping));
+            yield return Step("operations", stopping => catalog.UpdateAsync(RemoveEmptyNodes, stopping));
         else if (IsPlanDue(snapshot, out _))
             yield return Step("operations", BeginAsync);
         foreach (var range in FindIdle(snapshot))
@@ -99,7 +99,7 @@ internal sealed class Balancer(
     private async Task BeginAsync(CancellationToken stopping)
     {
         var sizeOf = await sizes.AskAsync(stopping);
-        var snapshot = await meta.RefreshAsync(stopping);
+        var snapshot = await catalog.RefreshAsync(stopping);
         if (!IsPlanDue(snapshot, out var reason))
             return;
         var operation = OperationRows.FindUnfinished(snapshot)
@@ -113,8 +113,11 @@ internal sealed class Balancer(
             ? PlacementPlanner.PlanAfterSplits(snapshot, snapshot.Balancer!.SplitKeyspaces!, sizeOf)
             : PlacementPlanner.Plan(snapshot, snapshot.Nodes, OperationRows.Spreads(snapshot, operation), sizeOf);
         if (
-            await meta.TryWriteAsync(snapshot, OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation), stopping)
-            && plan.Ranges.Any(planned => planned.Moves)
+            await catalog.TryWriteAsync(
+                snapshot,
+                OperationRows.Begin(snapshot, snapshot.Nodes, plan, operation),
+                stopping
+            ) && plan.Ranges.Any(planned => planned.Moves)
         )
             BalancerLog.Began(logger, operation.Kind, operation.Id, plan.Ranges.Count(planned => planned.Moves));
         TellWhoKeepsFewReplicas(snapshot);
@@ -194,7 +197,7 @@ internal sealed class Balancer(
             .. done.Select(operation => OperationRows.End(snapshot, operation, OperationState.Done, time.GetUtcNow())),
             .. FindFinishedMoves(snapshot).Select(range => MetaChange.Delete(MetaRows.MoveKey(range))),
         ];
-        if (changes.Count == 0 || !await meta.TryWriteAsync(snapshot, changes, stopping))
+        if (changes.Count == 0 || !await catalog.TryWriteAsync(snapshot, changes, stopping))
             return;
         foreach (var view in done.Select(operation => OperationRows.View(snapshot, operation, waitingFor: null)))
         {

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Jobs.Moves;
 
 /// <summary>Has nodes create the replicas that a leader wants to add, as voters or as readers.</summary>
-internal sealed class NewReplicas(INodes nodes, ICatalog meta, CopyRoom room)
+internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room)
 {
     /// <summary>
     /// Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.
@@ -31,7 +31,9 @@ internal sealed class NewReplicas(INodes nodes, ICatalog meta, CopyRoom room)
         {
             // Never reuse a replica that is leaving: a request to delete it may be under way.
             var votes = there.Replica != lost && leader.Configuration.Contains(there.Replica);
-            var hasLeft = (meta.Current?.FindMove(leader.Range)?.Leaving ?? []).Any(left => left.Id == there.Replica);
+            var hasLeft = (catalog.Current?.FindMove(leader.Range)?.Leaving ?? []).Any(left =>
+                left.Id == there.Replica
+            );
             if (there.Replica != lost && !votes && !hasLeft && there.State != ReplicaState.Broken)
             {
                 if (!leader.Readers.Any(reader => reader.Id == there.Replica))

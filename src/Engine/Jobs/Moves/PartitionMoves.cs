@@ -19,7 +19,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 /// loses nothing: docs/protocols/eventual.md.
 /// </summary>
 internal sealed class PartitionMoves(
-    ICatalog meta,
+    ICatalog catalog,
     INodes nodes,
     CopyRoom room,
     ControlOptions options,
@@ -36,7 +36,7 @@ internal sealed class PartitionMoves(
     /// <summary>Does the next step of every partition that can take one.</summary>
     public async Task GoOnAsync(CancellationToken cancellationToken)
     {
-        if (FindMoving(meta.Current!) is not [_, ..] moving)
+        if (FindMoving(catalog.Current!) is not [_, ..] moving)
             return;
         var newcomers = moving
             .SelectMany(partition => partition.Move.Incoming ?? [])
@@ -47,7 +47,7 @@ internal sealed class PartitionMoves(
             .ToDictionary(replica => replica.Replica);
 
         // The rows are read after the reports: a replica that reported itself complete stays complete.
-        var snapshot = await meta.RefreshAsync(cancellationToken);
+        var snapshot = await catalog.RefreshAsync(cancellationToken);
 
         // No partition begins to move to a node without room. Others take their turn.
         var full = new HashSet<string>(StringComparer.Ordinal);
@@ -57,7 +57,7 @@ internal sealed class PartitionMoves(
             changes = [.. Next(snapshot, reports, name => nodes.IsUp(name) && !full.Contains(name), nodes.NewId)];
         } while (await FindFullAsync(snapshot, changes) is { } node && full.Add(node));
         if (changes.Count > 0)
-            await meta.TryWriteAsync(snapshot, changes, cancellationToken);
+            await catalog.TryWriteAsync(snapshot, changes, cancellationToken);
     }
 
     /// <summary>The next steps. Pure.</summary>

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Jobs.Moves;
 
 /// <summary>How large the ranges are, as far as their nodes tell, and how long it takes to move them.</summary>
-internal sealed class RangeSizes(ICatalog meta, INodes nodes, ReplicationOptions options, TimeProvider time)
+internal sealed class RangeSizes(ICatalog catalog, INodes nodes, ReplicationOptions options, TimeProvider time)
 {
     /// <summary>
     /// What a move adds to an operation besides its bytes: rows of the catalog, the change of voters, a hand-over.
@@ -28,7 +28,7 @@ internal sealed class RangeSizes(ICatalog meta, INodes nodes, ReplicationOptions
         var answers = await Task.WhenAll(nodes.Health.Up.Select(name => AskAsync(name, cancellationToken)));
         var replicas = answers.SelectMany(sizes => sizes).ToLookup(size => size.Replica);
         return range =>
-            meta.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null)
+            catalog.Find(range)?.Replicas.SelectMany(replica => replicas[replica.Id]).MinBy(size => size.Keys is null)
                 is { } found
                 ? new RangeSize(found.Keys, found.Bytes)
                 : default;

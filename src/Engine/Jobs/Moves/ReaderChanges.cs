@@ -17,7 +17,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 /// crash after (1) leaves an empty replica, which the next leader uses or replaces.
 /// </summary>
 internal sealed class ReaderChanges(
-    ICatalog meta,
+    ICatalog catalog,
     INodes nodes,
     NewReplicas replicas,
     CopyRoom room,
@@ -38,14 +38,16 @@ internal sealed class ReaderChanges(
     /// <summary>Tells a leader the readers of the last known row. Needs no answer of the catalog.</summary>
     public void Follow(RangeLeader leader)
     {
-        if (meta.Current is not { Regions.Count: > 1 } snapshot || snapshot.FindRange(leader.Range) is not { } range)
+        if (catalog.Current is not { Regions.Count: > 1 } snapshot || snapshot.FindRange(leader.Range) is not { } range)
             return;
         leader.RegionOf = snapshot.RegionOf;
         leader.SetReaders(range.Readers ?? []);
     }
 
     public JobStep? Next(RangeLeader leader) =>
-        meta.Current is { Regions.Count: > 1 } snapshot && meta.Age < MaxViewAge && Plan(snapshot, leader) is not null
+        catalog.Current is { Regions.Count: > 1 } snapshot
+        && catalog.Age < MaxViewAge
+        && Plan(snapshot, leader) is not null
             ? new(
                 leader.Range,
                 stopping => ChangeAsync(leader, stopping),
@@ -79,7 +81,7 @@ internal sealed class ReaderChanges(
 
     private async Task ChangeAsync(RangeLeader leader, CancellationToken stopping)
     {
-        var snapshot = await meta.RefreshAsync(stopping);
+        var snapshot = await catalog.RefreshAsync(stopping);
         if (Plan(snapshot, leader) is not { } step)
             return;
         var created = await Task.WhenAll(step.Add.Select(name => TryCreateAsync(leader, snapshot, name)));
@@ -118,7 +120,7 @@ internal sealed class ReaderChanges(
             .ToList();
         if (
             changes is []
-            || !await meta.UpdateAsync(snapshot => changes.SelectMany(change => RowsOf(snapshot, change)), stopping)
+            || !await catalog.UpdateAsync(snapshot => changes.SelectMany(change => RowsOf(snapshot, change)), stopping)
         )
             return;
 

@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 /// any node can go on after a crash. Other operations go on beside them. A range with a new prefix inside waits until
 /// its leader has split it.
 /// </summary>
-internal sealed class RuleMoves(ICatalog meta, INodes nodes, RangeSizes sizes, TimeProvider time)
+internal sealed class RuleMoves(ICatalog catalog, INodes nodes, RangeSizes sizes, TimeProvider time)
 {
     /// <summary>The last view in which there was nothing to do.</summary>
     private volatile CatalogSnapshot? _settled;
@@ -21,16 +21,16 @@ internal sealed class RuleMoves(ICatalog meta, INodes nodes, RangeSizes sizes, T
     /// <summary>Makes one attempt to write what is due.</summary>
     public async Task GoOnAsync(CancellationToken cancellationToken)
     {
-        var snapshot = meta.Current!;
+        var snapshot = catalog.Current!;
         if (!IsDue(snapshot))
             return;
         var changed = SystemRegions
             .FindChanges(snapshot, RegionRings.Of(snapshot), nodes.HasLinkedRegions)
             .Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Active))
             .ToList();
-        if (changed.Count > 0 && !await meta.TryWriteAsync(snapshot, changed, cancellationToken))
+        if (changed.Count > 0 && !await catalog.TryWriteAsync(snapshot, changed, cancellationToken))
             return;
-        if (PlacementPlanner.PlanRules(meta.Current!, _ => default).Count == 0)
+        if (PlacementPlanner.PlanRules(catalog.Current!, _ => default).Count == 0)
         {
             // The links may come up after the view.
             _settled = changed.Count == 0 && (nodes.HasLinkedRegions || snapshot.Rings.Count < 2) ? snapshot : null;
@@ -38,8 +38,12 @@ internal sealed class RuleMoves(ICatalog meta, INodes nodes, RangeSizes sizes, T
         }
 
         var sizeOf = await sizes.AskAsync(cancellationToken);
-        snapshot = await meta.RefreshAsync(cancellationToken);
-        await meta.TryWriteAsync(snapshot, Begin(snapshot, sizeOf, time.GetUtcNow(), nodes.NewId()), cancellationToken);
+        snapshot = await catalog.RefreshAsync(cancellationToken);
+        await catalog.TryWriteAsync(
+            snapshot,
+            Begin(snapshot, sizeOf, time.GetUtcNow(), nodes.NewId()),
+            cancellationToken
+        );
     }
 
     /// <summary>

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 internal sealed class StrayReplicas(
     INodes nodes,
     IReplicaStore store,
-    ICatalog meta,
+    ICatalog catalog,
     TimeProvider time,
     ILogger<Balancer> logger
 ) : IJob
@@ -47,7 +47,7 @@ internal sealed class StrayReplicas(
         var rows = due.ConvertAll(stray => snapshot.Leave(stray.Range, stray.Replica));
         yield return new(
             "strays",
-            stopping => meta.TryWriteAsync(snapshot, rows, stopping),
+            stopping => catalog.TryWriteAsync(snapshot, rows, stopping),
             why => BalancerLog.RoundFailed(logger, why)
         );
     }

@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Jobs.Moves;
 /// </summary>
 internal sealed class VoterChanges(
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     CopyRoom room,
     NewReplicas replicas,
     LeaderHandover handover,
@@ -48,7 +48,7 @@ internal sealed class VoterChanges(
         if (configuration.IsJoint)
             return Finishing(leader, FinishAsync);
 
-        var move = meta.Current?.FindMove(range);
+        var move = catalog.Current?.FindMove(range);
         if (
             leader.LostVoters is [var lost, ..]
             && (CanCommit(leader) || ControlFaults.ReplaceWithoutQuorum)
@@ -57,12 +57,16 @@ internal sealed class VoterChanges(
             && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
         )
             return Replacing(leader, lost);
-        if (meta.Find(range) is not { } row || !CatalogRange.IsFormed(row))
+        if (catalog.Find(range) is not { } row || !CatalogRange.IsFormed(row))
             return null;
         if (!row.Replicas.ToHashSet().SetEquals(configuration.Voters))
             return Recording(leader);
 
-        if (move is null || meta.Current!.FindActive(row.Keyspace) is null || meta.Current.FindSplit(range) is not null)
+        if (
+            move is null
+            || catalog.Current!.FindActive(row.Keyspace) is null
+            || catalog.Current.FindSplit(range) is not null
+        )
             return null; // replicas of a range that was split stay until those of the new range beside them are filled
         if (!move.IsReached)
             return leader.FullReason is null ? FindMove(leader, move) : null; // with a full disk it hands over first
@@ -106,10 +110,17 @@ internal sealed class VoterChanges(
         string[] names = [.. voters.Select(voter => voter.Node)];
         if (names.ToHashSet(StringComparer.Ordinal).SetEquals(move.Target))
             return Recording(leader);
-        if (SplitLeftovers.WouldBeCopied(meta.Current, leader.Replica))
+        if (SplitLeftovers.WouldBeCopied(catalog.Current, leader.Replica))
             return null;
         if (
-            VoterSteps.Next(names, nodes.Self, move.Target, nodes.Health.CanLead, CanTakeOver, meta.Current!.RegionOf)
+            VoterSteps.Next(
+                names,
+                nodes.Self,
+                move.Target,
+                nodes.Health.CanLead,
+                CanTakeOver,
+                catalog.Current!.RegionOf
+            )
                 is not { } wanted
             || wanted.Any(name => room.HasRefused(name, leader.Range))
             || Volatile.Read(ref _moving) >= MaxMovesAtOnce
@@ -200,7 +211,7 @@ internal sealed class VoterChanges(
         while (await Task.WhenAny(changing, Task.Delay(WatchInterval, time, CancellationToken.None)) != changing)
         {
             var isWanted =
-                meta.Current?.FindMove(range) is { } move
+                catalog.Current?.FindMove(range) is { } move
                 && move.Target.ToHashSet(StringComparer.Ordinal).SetEquals(target);
             if (!isWanted || Array.Exists(newcomers, name => !nodes.IsUp(name)))
                 giveUp();
@@ -217,7 +228,7 @@ internal sealed class VoterChanges(
     /// Copies the voters from the range's log to its row in the catalog, and notes whether it is where it should be.
     /// </summary>
     private Task<bool> RecordAsync(RangeLeader leader, long sent, CancellationToken stopping) =>
-        meta.UpdateAsync(
+        catalog.UpdateAsync(
             snapshot =>
                 leader is { IsStopped: false, HasLease: true, Configuration: { IsJoint: false, Voters: var voters } }
                 && snapshot.FindRange(leader.Range) is { } range
@@ -270,7 +281,7 @@ internal sealed class VoterChanges(
 
     private bool CanDelete(ReplicaDescriptor replica) => nodes.IsUp(replica.Node) || IsRemoved(replica.Node);
 
-    private bool IsRemoved(string name) => meta.Current?.FindNode(name) is null or { State: NodeState.Removed };
+    private bool IsRemoved(string name) => catalog.Current?.FindNode(name) is null or { State: NodeState.Removed };
 
     /// <remarks>
     /// A replica refuses if it has promised a higher epoch than the leader's. Old voters can do that among themselves,
@@ -278,7 +289,7 @@ internal sealed class VoterChanges(
     /// </remarks>
     private async Task DeleteOldAsync(RangeLeader leader, CancellationToken stopping)
     {
-        var snapshot = await meta.RefreshAsync(stopping);
+        var snapshot = await catalog.RefreshAsync(stopping);
         if (snapshot.FindMove(leader.Range) is not { IsReached: true, Leaving: { } leaving } move)
             return;
         var (kept, isOutbid) = (new List<ReplicaDescriptor>(), false);
@@ -292,7 +303,7 @@ internal sealed class VoterChanges(
         }
 
         if (kept.Count < leaving.Length)
-            await meta.TryWriteAsync(
+            await catalog.TryWriteAsync(
                 snapshot,
                 [MetaChange.Put(MetaRows.MoveKey(leader.Range), move with { Leaving = [.. kept] })],
                 stopping

@@ -24,7 +24,7 @@ namespace GrainDb.Engine.Jobs.Recovery;
 internal sealed class RangeRecovery(
     INodes nodes,
     ICatalog view,
-    MetaRequests meta,
+    MetaRequests catalog,
     HybridLogicalClock clock,
     TimeProvider time,
     ILogger<RangeRecovery> logger
@@ -135,7 +135,7 @@ internal sealed class RangeRecovery(
                         ),
                     ],
             };
-            var (catalog, rows) = stranded is []
+            var (catalogRow, rows) = stranded is []
                 ? (snapshot.Catalog, [MetaChange.Put(MetaRows.OperationKey(id), operation)])
                 : present.Switch(
                     operation,
@@ -143,7 +143,7 @@ internal sealed class RangeRecovery(
                     SuccessionRows.SwitchTime(snapshot, clock, LastOf(stranded)),
                     nodes.NewId
                 );
-            if (!await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken))
+            if (!await catalog.TryChangeAsync(snapshot, catalogRow, rows, cancellationToken))
                 continue;
             FailoverLog.Recovered(logger, id, all.Count, all.Count(each => each.Source is null));
             await SuccessionCalls.AnnounceAsync(nodes, time);
@@ -225,7 +225,7 @@ internal sealed class RangeRecovery(
     /// </summary>
     private async Task<CatalogSnapshot> ReadCatalogAsync(CancellationToken cancellationToken)
     {
-        if (!await meta.TryRefreshAsync(CatalogTimeout, cancellationToken))
+        if (!await catalog.TryRefreshAsync(CatalogTimeout, cancellationToken))
             throw Failed(
                 ErrorCode.Unavailable,
                 "the catalog does not answer. If most of its nodes are lost, stop the others, and first run on one: "

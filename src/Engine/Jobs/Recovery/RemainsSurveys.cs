@@ -14,7 +14,7 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Engine.Jobs.Recovery;
 
 /// <summary>Tells the node that prepares a recovery what one of this node's replicas has. Changes nothing.</summary>
-internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog meta)
+internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog catalog)
 {
     /// <summary>Null if the replica is gone, or its log is damaged. Blocks.</summary>
     public async Task<ReplicaRemains?> AnswerAsync(RemainsSurvey survey)
@@ -87,12 +87,12 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
         {
             var committed = window is null
                 ? []
-                : LaterWrites.FindKeptParts(whole, part, window, other => (meta.Find(other) ?? part).Keyspace);
+                : LaterWrites.FindKeptParts(whole, part, window, other => (catalog.Find(other) ?? part).Keyspace);
             remains = remains with { Committed = [.. committed.Distinct().Take(FailoverSurveys.MaxParts)] };
             return remains with { Keys = VersionPages.ReadNewest(whole, part).LongCount() };
         }
         catch (WalCorruptionException damage)
-            when (damage.Gap is not null && meta.Current?.AllNodesKnow(NodeRow.FormatOf040) == true)
+            when (damage.Gap is not null && catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) == true)
         {
             return remains with { IsDamaged = true }; // the operator can give the block up, and keep the rest
         }

@@ -21,9 +21,9 @@ namespace GrainDb.Engine.Jobs.Splits;
 internal sealed class RangeSplits(
     INodes nodes,
     ReplicationOptions options,
-    ICatalog meta,
+    ICatalog catalog,
     MetaRequests requests,
-    SplitCatalog catalog,
+    SplitCatalog splitRows,
     CopyRoom room,
     Elections elections,
     TimeProvider time,
@@ -84,10 +84,10 @@ internal sealed class RangeSplits(
 
     public JobStep? Next(RangeLeader leader)
     {
-        if (meta.Current is not { } snapshot)
+        if (catalog.Current is not { } snapshot)
             return null;
         if (snapshot.FindSplitInto(leader.Range) is { IsDivided: true } done)
-            return Step(leader.Range, stopping => catalog.FinishAsync(done, stopping));
+            return Step(leader.Range, stopping => splitRows.FinishAsync(done, stopping));
         return
             snapshot.FindSplit(leader.Range) is { IsDivided: false }
             && leader.HasSettledVoters
@@ -107,7 +107,7 @@ internal sealed class RangeSplits(
             return;
         try
         {
-            if (!leader.IsStopped && await catalog.TryClaimAsync(leader, nodes.NewId, stopping) is { } claimed)
+            if (!leader.IsStopped && await splitRows.TryClaimAsync(leader, nodes.NewId, stopping) is { } claimed)
                 await CarryOutAsync(leader, claimed, stopping);
         }
         finally
@@ -181,13 +181,13 @@ internal sealed class RangeSplits(
     /// waiting for an election.
     /// </summary>
     private Task GiveUpAsync(SplitRow split, CancellationToken cancellationToken) =>
-        requests.RepeatAsync(() => catalog.GiveUpAsync(split, CancellationToken.None), cancellationToken);
+        requests.RepeatAsync(() => splitRows.GiveUpAsync(split, CancellationToken.None), cancellationToken);
 
     private async Task<Failure?> TryDivideAsync(SplitRow split, CancellationToken cancellationToken)
     {
         try
         {
-            await requests.RepeatAsync(() => catalog.DivideAsync(split, CancellationToken.None), cancellationToken);
+            await requests.RepeatAsync(() => splitRows.DivideAsync(split, CancellationToken.None), cancellationToken);
             return null;
         }
         catch (GrainDbException exception)
@@ -205,7 +205,7 @@ internal sealed class RangeSplits(
     /// </summary>
     private async Task PrepareAsync(RangeLeader leader, SplitRow split, CancellationToken cancellationToken)
     {
-        var snapshot = meta.Current!;
+        var snapshot = catalog.Current!;
         var voters = new RangeConfiguration(split.New.Replicas, []);
 
         // Even an empty part needs files.
@@ -257,7 +257,7 @@ internal sealed class RangeSplits(
         CancellationToken cancellationToken
     )
     {
-        if (!nodes.IsUp(reader.Node) || meta.Current!.FindNode(reader.Node) is not { } row)
+        if (!nodes.IsUp(reader.Node) || catalog.Current!.FindNode(reader.Node) is not { } row)
             return;
         var planned = new PlannedReplica(request.Range, reader.Id, RangeConfiguration.Unknown) { IsUnfilled = true };
         var creating = CreateAsync(reader.Node, request, new ReplicaCreation(row.Incarnation, [planned]));

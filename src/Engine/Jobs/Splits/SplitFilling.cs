@@ -19,7 +19,7 @@ internal sealed class SplitFilling(
     INodes nodes,
     IReplicaStore store,
     ILeaderHost host,
-    ICatalog meta,
+    ICatalog catalog,
     Elections elections,
     TimeProvider time,
     ILogger<SplitFilling> logger
@@ -63,7 +63,7 @@ internal sealed class SplitFilling(
 
             // Also where this node's replica could not be filled, for instance on a full disk: its leader can do that,
             // and the old replica needs its checkpoints.
-            if (meta.Current is { } snapshot && MayRemove(snapshot, range, old.Options.Incarnation, split.Head))
+            if (catalog.Current is { } snapshot && MayRemove(snapshot, range, old.Options.Incarnation, split.Head))
             {
                 try
                 {

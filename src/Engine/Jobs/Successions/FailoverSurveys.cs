@@ -11,7 +11,7 @@ using GrainDb.Interfaces.Regions;
 namespace GrainDb.Engine.Jobs.Successions;
 
 /// <summary>Tells the node that prepares a forced failover what this node's replicas have. The calls block.</summary>
-internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeaderHost host, ICatalog meta)
+internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeaderHost host, ICatalog catalog)
 {
     /// <summary>Lost writes that a preview names.</summary>
     public const int MaxNamed = 100;
@@ -36,12 +36,12 @@ internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeader
             if (survey.Freezes)
                 store.Freeze(range, FreezeFor);
             var isImported =
-                meta.Find(range) is { } known
-                && meta.Current?.FindKeyspace(known.Keyspace) is { Keyspace.RestoredTo.IsZero: false };
+                catalog.Find(range) is { } known
+                && catalog.Current?.FindKeyspace(known.Keyspace) is { Keyspace.RestoredTo.IsZero: false };
             if (
                 await LoadAsync(range) is not { } reader
                 || RangeCut.Survey(reader, nodes.Self, isImported) is not { } own
-                || (own.IsDamaged && meta.Current?.AllNodesKnow(NodeRow.FormatOf040) != true)
+                || (own.IsDamaged && catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) != true)
             )
                 continue;
             found.Add(own);
@@ -60,7 +60,7 @@ internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeader
     /// </summary>
     public async Task<KnownLoss> SurveyLossAsync(LossSurvey survey)
     {
-        var snapshot = meta.Current ?? await meta.RefreshAsync(CancellationToken.None);
+        var snapshot = catalog.Current ?? await catalog.RefreshAsync(CancellationToken.None);
         var (counts, first, parts) = (
             new long[survey.Readers.Length],
             new List<LostKey>(),

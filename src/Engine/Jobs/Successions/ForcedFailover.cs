@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Jobs.Successions;
 /// </summary>
 internal sealed class ForcedFailover(
     ICatalog view,
-    MetaRequests meta,
+    MetaRequests catalog,
     INodes nodes,
     HybridLogicalClock clock,
     TimeProvider time,
@@ -153,10 +153,10 @@ internal sealed class ForcedFailover(
                 Warnings = [.. plan.FindWarnings(sources)],
             };
             var switchedAt = SuccessionRows.SwitchTime(snapshot, clock, choice.Known);
-            var (catalog, rows) = plan.Switch(operation, sources, upTo, switchedAt, nodes.IsUp, nodes.NewId);
+            var (catalogRow, rows) = plan.Switch(operation, sources, upTo, switchedAt, nodes.IsUp, nodes.NewId);
             if (
                 time.GetElapsedTime(frozenAt) > MaxSurveyAge
-                || !await meta.TryChangeAsync(snapshot, catalog, rows, cancellationToken)
+                || !await catalog.TryChangeAsync(snapshot, catalogRow, rows, cancellationToken)
             )
                 continue;
             FailoverLog.Switched(logger, operation.Id, sources.Count, request.Region, request.To, upTo);
@@ -266,7 +266,7 @@ internal sealed class ForcedFailover(
     {
         try
         {
-            var snapshot = await meta.RefreshAsync(cancellationToken);
+            var snapshot = await catalog.RefreshAsync(cancellationToken);
             return (snapshot, new ForcedPlan(snapshot, request));
         }
         catch (GrainDbException exception) when (exception.Failure.Retryable && view.Current is { } known)

@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Jobs.Successions;
 internal sealed class ReplacedReplicas(
     INodes nodes,
     IReplicaStore store,
-    ICatalog meta,
+    ICatalog catalog,
     SuccessorFilling filling,
     ILostWrites lost,
     ILogger<ReplacedReplicas> logger
@@ -27,7 +27,7 @@ internal sealed class ReplacedReplicas(
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
-    public TimeSpan Interval => meta.Current is { Failovers.Count: 0 } ? TimeSpan.FromSeconds(2) : filling.Interval;
+    public TimeSpan Interval => catalog.Current is { Failovers.Count: 0 } ? TimeSpan.FromSeconds(2) : filling.Interval;
 
     /// <summary>
     /// Whether the old replicas may be the only complete copies: the range that took their place does not have its
@@ -81,7 +81,7 @@ internal sealed class ReplacedReplicas(
         {
             if (held.TrueForAll(row => row.Failover != failover.Id || IsListed(row)))
                 yield return Step(failover.Id, failover.Id, stopping =>
-                    meta.UpdateAsync(now => [WithoutSelf(now.FindFailover(failover.Id))], stopping)
+                    catalog.UpdateAsync(now => [WithoutSelf(now.FindFailover(failover.Id))], stopping)
                 );
         }
     }

@@ -20,7 +20,7 @@ namespace GrainDb.Engine.Jobs.Successions;
 internal sealed class SuccessorFilling(
     INodes nodes,
     IReplicaStore store,
-    ICatalog meta,
+    ICatalog catalog,
     Elections elections,
     ILogger<ReplacedReplicas> logger
 ) : IJob
@@ -30,7 +30,7 @@ internal sealed class SuccessorFilling(
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
-    public TimeSpan Interval => TimeSpan.FromMilliseconds(meta.Current is { Regions.Count: > 1 } ? 200 : 1000);
+    public TimeSpan Interval => TimeSpan.FromMilliseconds(catalog.Current is { Regions.Count: > 1 } ? 200 : 1000);
 
     public int MaxAtOnce => 4;
 
@@ -55,7 +55,7 @@ internal sealed class SuccessorFilling(
 
     /// <summary>The successors whose last copy has met damage, each with the file and the way out.</summary>
     public IEnumerable<RefusedCopy> FindStalled() =>
-        (meta.Current is { } snapshot ? FindDue(snapshot) : [])
+        (catalog.Current is { } snapshot ? FindDue(snapshot) : [])
             .Where(row => _stalled.ContainsKey(row.Successor))
             .Select(row => new RefusedCopy(row.Successor, _stalled[row.Successor]));
 

@@ -13,7 +13,7 @@ namespace GrainDb.Engine.Jobs.Sweeps;
 /// </summary>
 internal sealed partial class LeaseSweeps(
     INodes nodes,
-    ICatalog meta,
+    ICatalog catalog,
     ILeasedKeys keys,
     ILeaseRanges ranges,
     TimeProvider time,
@@ -70,7 +70,7 @@ internal sealed partial class LeaseSweeps(
         if (swept.Count > 0)
             yield return new(
                 row.Id,
-                stopping => meta.TryWriteAsync(snapshot, [row.Without(swept)], stopping),
+                stopping => catalog.TryWriteAsync(snapshot, [row.Without(swept)], stopping),
                 why => NotRecorded(logger, row.Id, why)
             );
     }
