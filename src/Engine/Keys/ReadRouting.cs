@@ -103,6 +103,15 @@ internal sealed class ReadRouting(
             return second;
         }
 
+        // Nobody can answer in place of a slow replica, so it gets the rest of the request's time.
+        if (mayAskLeader && why.Detail == TooLate(range))
+        {
+            answer = await AskAsync(range, nearest, ask, isBounded: false);
+            if (answer.Failure is not { } last)
+                return answer;
+            why = last;
+        }
+
         return TResult.Failed(
             why.Code is ErrorCode.SnapshotTooOld or ErrorCode.InvalidRequest
                 ? why
@@ -133,12 +142,14 @@ internal sealed class ReadRouting(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,
                     exception is TimeoutException
-                        ? $"the replica of range {range.Id} did not answer in time"
+                        ? TooLate(range)
                         : $"the replica of range {range.Id} cannot be reached: {exception.AsDetail()}"
                 )
             );
         }
     }
+
+    private static string TooLate(RangeDescriptor range) => $"the replica of range {range.Id} did not answer in time";
 
     private ValueTask<TResult> WithinAsync<TResult>(ValueTask<TResult> running, bool isBounded) =>
         running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaTimeout, time));
