@@ -97,7 +97,12 @@ public sealed class LeaseTests
     }
 
     [Fact]
-    public void A_seed_says_everything() => Assert.Equal(TraceOf(3), TraceOf(3));
+    public void A_seed_says_everything()
+    {
+        var trace = TraceOf(3);
+        Assert.Equal(trace, TraceOf(3));
+        Assert.NotEqual(trace, TraceOf(4));
+    }
 
     /// <summary>Grants five leases, half a second apart. All times are seconds, without those of elections.</summary>
     private static int ExpiredUnderChanges(int timeToLive, int every, int within)
