@@ -154,7 +154,9 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
                 files
             );
             ReplicaFiles.RequireKnownState(replica.Promise);
-            if (ReplicaFiles.LostPromiseReason(log, replica.Promise) is { } lost)
+            if (options.IsNew)
+                replica._hardState.Write(replica.Promise);
+            if (ReplicaFiles.LostPromiseReason(options, log, replica._hardState.Read()) is { } lost)
                 throw new WalCorruptionException(options.Directory, 0, lost);
             replica.Recover();
             if (replica.Promise.ReplicaState == (byte)ReplicaState.Member)

@@ -43,4 +43,10 @@ public sealed record RangeReplicaOptions(
     internal RunStorage? Runs { get; init; }
 
     internal RangeCapacity Capacity { get; init; } = RangeCapacity.Default;
+
+    /// <summary>Whether opening writes the first hard state, so that its loss shows even beside an empty log.</summary>
+    internal bool IsNew { get; init; }
+
+    /// <summary>Whether it has been opened with <see cref="IsNew"/>.</summary>
+    internal bool HasHardState { get; init; }
 }

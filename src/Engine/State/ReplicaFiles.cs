@@ -86,7 +86,7 @@ public static class ReplicaFiles
                 options.Range,
                 options.Incarnation
             );
-            return LostPromiseReason(log, promise) is not null;
+            return LostPromiseReason(options, log, promise) is not null;
         }
         catch (WalCorruptionException exception) when (exception is not UnknownFormatException)
         {
@@ -99,10 +99,10 @@ public static class ReplicaFiles
     /// promised durably. So if the log has a higher epoch than the promise, the promise file was deleted or replaced by
     /// an older one.
     /// </summary>
-    internal static string? LostPromiseReason(WriteAheadLog log, HardState promise) =>
-        (promise == NoPromise || promise == Unfilled) && log.HasAside
-            ? "a damaged log was put aside, and there is no hard state"
-        : log.LastEpoch > promise.PromisedEpoch
+    internal static string? LostPromiseReason(RangeReplicaOptions options, WriteAheadLog log, HardState? stored) =>
+        stored is null && log.HasAside ? "a damaged log was put aside, and there is no hard state"
+        : stored is null && options.HasHardState ? "both hard states are missing: the last promise is lost"
+        : (stored ?? NoPromise) is var promise && log.LastEpoch > promise.PromisedEpoch
             ? $"the log ends in epoch {log.LastEpoch}, but the hard state promises only {promise.PromisedEpoch}: "
                 + "the last promise is lost"
         : null;

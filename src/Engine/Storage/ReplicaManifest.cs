@@ -57,6 +57,12 @@ internal sealed class ReplicaManifest
         /// <summary>Whether its range was split off another one, so that it began without a vote.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsUnfilled { get; init; }
+
+        /// <summary>
+        /// Whether it got a hard state before it was marked as opened. Replicas of 0.3.0 and earlier did not.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasHardState { get; init; }
     }
 
     /// <summary>The content of the file.</summary>
@@ -213,8 +219,10 @@ internal sealed class ReplicaManifest
     {
         if (Find(range) is not { } entry || entry.Id != replica)
             throw new InvalidOperationException($"replica {replica} of range {range} is no longer on this node");
-        if (!entry.IsOpened)
-            Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, entry with { IsOpened = true }) });
+        if (entry.IsOpened)
+            return;
+        var opened = entry with { IsOpened = true, HasHardState = !entry.IsEventual };
+        Write(_content with { Replicas = _content.Replicas.SetItem(range.Value, opened) });
     }
 
     /// <summary>Sets the first configuration of a replica that was never opened.</summary>

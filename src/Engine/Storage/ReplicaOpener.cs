@@ -115,6 +115,8 @@ internal sealed class ReplicaOpener(
         new(range, entry.Id, storage.DirectoryOf(range), options.Wal, options.GroupCommit, entry.Initial)
         {
             IsUnfilled = entry.IsUnfilled,
+            IsNew = !entry.IsOpened,
+            HasHardState = entry.HasHardState,
             Capacity = bounds.Capacity,
             CheckpointBlockBytes = bounds.CheckpointBlockBytes,
             Runs = range == RangeId.Meta ? null : runs,

@@ -41,7 +41,7 @@ public sealed class LostPromiseTests
     }
 
     [Fact]
-    public void One_that_never_took_a_record_needs_no_promise()
+    public void One_of_an_earlier_release_that_never_took_a_record_needs_no_promise()
     {
         var disk = new FaultyFileSystem();
         disk.CreateDirectory("/range");
@@ -50,6 +50,21 @@ public sealed class LostPromiseTests
         using var again = Open(disk, new ReplicaTrio());
 
         Assert.Equal(new Epoch(0), again.Promise.PromisedEpoch);
+    }
+
+    [Fact]
+    public void The_loss_shows_beside_an_empty_log_too()
+    {
+        var (disk, options) = (new FaultyFileSystem(), ReplicaTrio.OptionsOf("node3") with { HasHardState = true });
+        var clock = new HybridLogicalClock(new ReplicaTrio().Time, HybridLogicalClock.DefaultMaxOffset);
+        disk.CreateDirectory("/range");
+        RangeReplica.OpenUnloaded(options with { IsNew = true }, disk, clock).Dispose();
+        RangeReplica.OpenUnloaded(options, disk, clock).Dispose();
+
+        Array.ForEach(Slots, disk.Delete);
+
+        Assert.Throws<WalCorruptionException>(() => RangeReplica.OpenUnloaded(options, disk, clock));
+        Assert.False(ReplicaFiles.TryDiscardDamaged(options, disk));
     }
 
     private static void CheckIsLost(ReplicaTrio trio)
