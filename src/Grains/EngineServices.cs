@@ -14,6 +14,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -83,6 +84,8 @@ internal static class EngineServices
         services.Offer<IChangeFeed>(node => node.Requests.Feeds);
         services.Offer<ILeaseStore>(node => node.Requests.Leases);
         services.Offer<ILeaseDirectory>(node => node.Requests.LeaseDirectory);
+        services.Offer<IQueries>(node => node.Queries.Store);
+        services.Offer<IIndexes>(node => node.Queries.Indexes);
         services.Offer<IRecovery>(node => node.Repairs.Recovery);
         services.Offer<IRangeDamage>(node => node.Repairs.Damage);
         services.Offer(node => node.Requests.Context.Commits);

@@ -1,8 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using GrainDb.Engine.Filters;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Backups;
@@ -50,7 +53,7 @@ internal static partial class ManifestCodec
                 }
                 : null;
         }
-        catch (JsonException)
+        catch (Exception exception) when (exception is JsonException or GrainDbException)
         {
             return null;
         }
@@ -105,6 +108,9 @@ internal static partial class ManifestCodec
         )
         {
             Regions = keyspace.Regions is { } regions ? Encode(regions) : null,
+            Indexes = keyspace
+                .Indexes?.Select(index => new SavedIndex(index.Name, index.Prefix, index.Suffix, index.Fields))
+                .ToList(),
         };
 
     private static Regions Encode(KeyspaceRegions regions) =>
@@ -134,7 +140,16 @@ internal static partial class ManifestCodec
             CreatedAt = Parse(keyspace.CreatedAt),
             RestoredTo = Parse(keyspace.RestoredTo),
             Regions = keyspace.Regions is { } regions ? Decode(regions) : null,
+            Indexes = NullIfEmpty([
+                .. WithoutNull(keyspace.Indexes ?? [])
+                    .DistinctBy(index => index.Name, StringComparer.Ordinal)
+                    .Select(Decode),
+            ]),
         };
+
+    /// <summary>Wrong fields must not reach the catalog, where every node reads them.</summary>
+    private static IndexDefinition Decode(SavedIndex index) =>
+        new(index.Name, index.Prefix, index.Suffix, IndexLayout.Format(QueryParser.ReadFields(index.Fields)));
 
     private static KeyspaceRegions Decode(Regions regions) =>
         new()
@@ -212,7 +227,12 @@ internal static partial class ManifestCodec
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public Regions? Regions { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<SavedIndex>? Indexes { get; init; }
     }
+
+    private sealed record SavedIndex(string Name, byte[] Prefix, byte[] Suffix, string Fields);
 
     private sealed record Regions(
         string? Home,

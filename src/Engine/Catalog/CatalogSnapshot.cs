@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using GrainDb.Engine.Participants;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;
@@ -118,6 +119,12 @@ internal sealed class CatalogSnapshot
 
     /// <summary>All keyspaces, in any state.</summary>
     public IReadOnlyList<KeyspaceRow> KeyspaceRows { get; }
+
+    /// <summary>The indexes of all active keyspaces, by the keyspaces of their entries.</summary>
+    public IReadOnlyDictionary<string, CatalogIndex> Indexes =>
+        field ??= KeyspaceRows
+            .SelectMany(row => FindActive(row.Keyspace.Name)?.Indexes ?? [])
+            .ToDictionary(index => index.Entries, StringComparer.Ordinal);
 
     public IReadOnlyList<NodeRow> Nodes { get; }
 

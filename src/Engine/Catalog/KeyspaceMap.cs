@@ -45,6 +45,9 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
 
     public IReadOnlyList<RangeDescriptor> Ranges => _ranges;
 
+    public IReadOnlyList<CatalogIndex> Indexes =>
+        field ??= [.. (Keyspace.Indexes ?? []).Select(index => new CatalogIndex(Keyspace, index))];
+
     public ReadOnlyMemory<byte> RoutingKeyOf(ReadOnlyMemory<byte> key) => RoutingKey.Of(Keyspace.Partitioning, key);
 
     /// <summary>

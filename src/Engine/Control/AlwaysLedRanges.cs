@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
@@ -14,9 +15,11 @@ internal static class AlwaysLedRanges
             .Where(range => HasTimers(range) || SpansRegions(snapshot, range))
             .Select(range => range.Id);
 
-    /// <summary>The leader of such a range wakes overdue sagas, or ends overdue leases.</summary>
+    /// <summary>The leader of such a range wakes overdue sagas, ends overdue leases, or keeps an index.</summary>
     public static bool HasTimers(RangeDescriptor range) =>
-        SystemKeyspaces.HasSagas(range.Keyspace) || SystemKeyspaces.HasLeases(range.Keyspace);
+        SystemKeyspaces.HasSagas(range.Keyspace)
+        || SystemKeyspaces.HasLeases(range.Keyspace)
+        || (range.Start is [] && SystemNames.HasEntries(range.Keyspace));
 
     /// <summary>Only a leader closes timestamps, so without one the replicas in other regions grow stale.</summary>
     public static bool SpansRegions(CatalogSnapshot snapshot, RangeDescriptor range) =>

@@ -8,6 +8,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -242,8 +243,20 @@ internal sealed class KeyValueStore(
         ReadConsistency consistency,
         TimeSpan timeout,
         CancellationToken cancellationToken
+    ) => ScanAsync(keyspace, query, values: null, consistency, timeout, cancellationToken);
+
+    /// <summary>With a filter the page also ends after half of the time. All nodes must know filters.</summary>
+    public ValueTask<ScanResult> ScanAsync(
+        string keyspace,
+        ScanQuery query,
+        ValueFilter? values,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
     )
     {
+        var pageTime = new TimeBudget(time, timeout / 2);
+
         // What the session has seen may come from a node whose clock is ahead: a scan that names its own present must
         // lie above it.
         context.Clock.TryReceive(consistency.Seen);
@@ -253,42 +266,36 @@ internal sealed class KeyValueStore(
                 snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)))
                 : (KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
-                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
-                    ? ScanRestoredAsync(map, query, consistency, cancellationToken)
+                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, ReadAsync)
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
                     ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
-                : new ScanPlan(map, query, consistency, context, routing).RunAsync(cancellationToken),
+                : ReadAsync(map, query),
             timeout,
             cancellationToken,
             snapshot => snapshot.FindActive(keyspace)?.Ranges ?? []
         );
+
+        ValueTask<ScanResult> ReadAsync(KeyspaceMap map, ScanQuery page) =>
+            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime }.RunAsync(
+                cancellationToken
+            );
     }
 
     /// <summary>
     /// Scans restored history. An earlier keyspace of this name may have served the same timestamp, so these resume
     /// keys end with the timestamp of this one's creation.
     /// </summary>
-    private async ValueTask<ScanResult> ScanRestoredAsync(
+    private static async ValueTask<ScanResult> ScanRestoredAsync(
         KeyspaceMap map,
         ScanQuery query,
-        ReadConsistency consistency,
-        CancellationToken cancellationToken
+        Func<KeyspaceMap, ScanQuery, ValueTask<ScanResult>> read
     )
     {
         var mark = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);
         if (query.ResumeKey is { } resume && !resume.AsSpan().EndsWith(mark))
             return ScanResult.Failed(EarlierKeyspace(map.Keyspace));
-        var page = await new ScanPlan(
-            map,
-            query with
-            {
-                ResumeKey = query.ResumeKey?[..^mark.Length],
-            },
-            consistency,
-            context,
-            routing
-        ).RunAsync(cancellationToken);
+        var page = await read(map, query with { ResumeKey = query.ResumeKey?[..^mark.Length] });
         return page.ResumeKey is { } next ? page with { ResumeKey = [.. next, .. mark] } : page;
     }
 

@@ -1,8 +1,10 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -42,6 +44,12 @@ internal sealed class ScanPlan
             hashed && (!query.Start.IsEmpty || query.End is not null) ? new KeyInterval(query.Start, query.End) : null;
     }
 
+    /// <summary>Of a query: its filter, whose number of keys is that of all ranges together.</summary>
+    public ValueFilter? Values { get; init; }
+
+    /// <summary>With <see cref="Values"/>: the page ends when this time is over.</summary>
+    public TimeBudget PageTime { get; init; }
+
     public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
     {
         if (_map.Ranges.Count == 1 || !_query.AsOf.IsZero)
@@ -68,6 +76,10 @@ internal sealed class ScanPlan
     /// </summary>
     private async ValueTask<ScanResult> ReadPresentAsync(CancellationToken cancellationToken)
     {
+        // A query's page is too dear to be read twice.
+        if (Values is not null)
+            return await RunAsync(await PresentSnapshot.SettleAsync(_context, cancellationToken), reader: null);
+
         var began = _context.Clock.Now();
         var reader = new TransactionReader(
             TransactionId.None,
@@ -126,6 +138,7 @@ internal sealed class ScanPlan
         var items = new ScanRows(_map.Keyspace.Partitioning);
         var bytes = KeyLimits.MaxScanPageBytes;
         ScanResult? last = null;
+        var figures = default(QueryFigures);
         while (!IsExhausted)
         {
             var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
@@ -144,6 +157,7 @@ internal sealed class ScanPlan
                 Consistency = _consistency,
                 MayReadEarlier = mayReadEarlier,
                 Reader = reader,
+                Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
             var page = await _ranges.ScanAsync(range, scan, present);
             if (page.Failure is not null || !page.UncertainAt.IsZero)
@@ -157,16 +171,17 @@ internal sealed class ScanPlan
             foreach (var item in page.Items)
                 bytes -= item.Key.Length + item.Value.Length;
 
-            if (page.ResumeKey is not null)
+            figures = figures.Plus(page.Figures);
+            if (page.ResumeKey is not null && Values is null)
                 return Result(page.ResumeKey);
-            var next = _query.Reverse ? range.Start : range.End;
+            var next = page.ResumeKey ?? (_query.Reverse ? range.Start : range.End);
             if (next is null || next.Length == 0)
                 return Result(null);
             if (_query.Reverse)
                 _end = next;
             else
                 _start = next;
-            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0))
+            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures)))
                 return Result(next);
         }
 
@@ -181,10 +196,14 @@ internal sealed class ScanPlan
                     ReadTimestamp = at,
                     ServedBy = last?.ServedBy,
                     Staleness = staleness,
+                    Figures = figures,
                 },
                 true
             );
     }
+
+    private bool IsSpent(QueryFigures figures) =>
+        Values is not null && (figures.Keys >= Values.MaxKeys || PageTime.IsOver);
 
     private bool IsExhausted => _end is not null && _start.AsSpan().SequenceCompareTo(_end) >= 0;
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -36,6 +37,7 @@ internal sealed class ForcedPlan
                 .Ranges.Where(range =>
                     snapshot.FindActive(range.Keyspace) is { Keyspace.Family: KeyspaceFamily.Strong }
                     && IsStranded(range)
+                    && !SystemNames.HasEntries(range.Keyspace) // they are built anew, and must not lower the cut
                 )
                 .OrderBy(range => range.Id.Value),
         ];

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 
@@ -18,6 +19,7 @@ internal static class KeyspacePatches
             existing.IsSystem
             && (
                 name == SystemKeyspaces.Meta
+                || SystemNames.HasEntries(name)
                 || patch is not { Regions: not null, Retention: null, DefaultIsolation: null, ReplicationFactor: null }
             )
         )
@@ -33,6 +35,7 @@ internal static class KeyspacePatches
         };
         if ((existing.IsSystem ? RegionRules.Check(changed) : KeyspaceRules.Check(changed)) is { } invalid)
             throw new GrainDbException(invalid);
+        IndexRows.RequireOneRule(changed);
         if (changed.Regions is not null && (patch.Regions is not null || patch.ReplicationFactor is not null))
             changed = Fit(snapshot, changed);
         else if (

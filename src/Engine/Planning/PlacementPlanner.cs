@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Ring;
 using GrainDb.Engine.Topology;
 using GrainDb.Interfaces.Keyspaces;
@@ -253,7 +254,10 @@ internal static class PlacementPlanner
     private static KeyspaceDescriptor WithEnoughReplicas(KeyspaceDescriptor keyspace, RegionRings rings, string region)
     {
         const int Enough = KeyspaceRules.DefaultReplicationFactor;
-        if (!(keyspace.HasDefaultReplicationFactor || keyspace.IsSystem) || keyspace.ReplicationFactor >= Enough)
+        if (
+            !(keyspace.HasDefaultReplicationFactor || SystemNames.HasOwnData(keyspace.Name))
+            || keyspace.ReplicationFactor >= Enough
+        )
             return keyspace;
         bool HasRoom(string name) => rings.RingOf(name).Nodes.Count >= Enough;
         var hasRoom =

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Engine.Planning;
@@ -44,7 +45,8 @@ internal static class SystemRegions
     {
         foreach (
             var row in snapshot.KeyspaceRows.Where(row =>
-                row is { State: KeyspaceState.Active, Keyspace: { IsSystem: true, Family: KeyspaceFamily.Strong } }
+                row is { State: KeyspaceState.Active, Keyspace.Family: KeyspaceFamily.Strong }
+                && SystemNames.HasOwnData(row.Keyspace.Name)
             )
         )
         {

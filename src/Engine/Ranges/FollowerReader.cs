@@ -113,12 +113,13 @@ public sealed class FollowerReader(
 
             if (await walking is { } unread)
                 return ScanResult.Failed(unread);
-            if (!isMore)
+            if (!isMore || !page.Sift())
             {
                 return new ScanResult
                 {
                     Items = page.Items,
                     ResumeKey = page.ResumeKey,
+                    Figures = page.Figures,
                     ReadTimestamp = at,
                     ServedBy = _servedBy,
                     Staleness = staleness,
@@ -153,8 +154,8 @@ public sealed class FollowerReader(
         at = asOf.IsZero ? newest : asOf;
         staleness =
             newest.IsZero ? null
-            : ReplicationFaults.HalfStaleness ? Age(newest) / 2
-            : Age(newest);
+            : ReplicationFaults.HalfStaleness ? AgeOf(newest, replica.Clock) / 2
+            : AgeOf(newest, replica.Clock);
         if (generation != descriptor.Generation || replica.Bound?.Generation > generation)
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} has changed its descriptor");
         if (acceptor.IsUnfilled)
@@ -187,9 +188,8 @@ public sealed class FollowerReader(
     /// because the leader's clock may be ahead of this node's. Timestamps ahead of the wall clocks advance more slowly
     /// than time does.
     /// </summary>
-    private TimeSpan Age(Timestamp known)
+    internal static TimeSpan AgeOf(Timestamp known, HybridLogicalClock clock)
     {
-        var clock = acceptor.Replica.Clock;
         var age =
             TimeSpan.FromMilliseconds(Math.Max(0, clock.Now().Milliseconds - known.Milliseconds) + 1) + clock.MaxOffset;
         return clock.Lead is { Ticks: > 0 } lead ? age / DatabaseTime.SpeedAt(lead) : age;

@@ -152,7 +152,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
             if (await walking is { } unread)
                 return ScanResult.Failed(unread);
-            if (!isMore)
+            if (!isMore || !page.Sift())
                 break;
 
             await ready;
@@ -168,6 +168,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             {
                 Items = page.Items,
                 ResumeKey = page.ResumeKey,
+                Figures = page.Figures,
                 ReadTimestamp = at,
                 ServedBy = _servedBy,
                 Clock = clock,

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -47,8 +48,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// these, so the memory guard refuses them nothing.
     /// </summary>
     public bool IsSystem { get; } =
-        options.Descriptor.Id == RangeId.Meta
-        || options.Descriptor.Keyspace.StartsWith("system.", StringComparison.Ordinal);
+        options.Descriptor.Id == RangeId.Meta || SystemNames.HasOwnData(options.Descriptor.Keyspace);
 
     /// <summary>Guarded by the gate.</summary>
     public RequestRate Requests { get; } = new(options.Time);

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
@@ -6,6 +7,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Replicas;
@@ -209,6 +211,14 @@ public sealed partial class RangeLeader
 
     /// <inheritdoc/>
     public ValueTask<Failure?> CloseAsync() => Decisions.CloseAsync();
+
+    /// <summary>Answers for the indexer that runs beside this leader; null if none does.</summary>
+    internal Func<IndexCatchUp, ValueTask<IndexProgress>>? Indexer { get; set; }
+
+    /// <inheritdoc/>
+    public ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) =>
+        Indexer?.Invoke(request)
+        ?? new(IndexProgress.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the indexer is starting")));
 
     /// <inheritdoc/>
     public ValueTask<RangeChangesResult> ChangesAsync(RangeChanges request, CancellationToken cancellationToken) =>

@@ -151,7 +151,10 @@ internal sealed class RequestChecks(Leadership leadership)
         {
             if (!_descriptor.Contains(write.Key.Span))
                 return leadership.Moved();
-            if (write.Key.Length is 0 or > KeyLimits.MaxKeyBytes + RoutingKey.HashBytes)
+            if (
+                write.Key.Length is 0 or > KeyLimits.MaxKeyBytes + RoutingKey.HashBytes
+                && !SystemNames.IsEntry(_descriptor.Keyspace, write.Key)
+            )
                 return Failure.NotApplied(
                     ErrorCode.KeyTooLarge,
                     $"the key has {write.Key.Length} bytes; the limit is {KeyLimits.MaxKeyBytes}"

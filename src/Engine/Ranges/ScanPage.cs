@@ -1,7 +1,10 @@
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Ranges;
@@ -12,9 +15,18 @@ internal sealed class ScanPage
     /// <summary>The initial capacity in rows.</summary>
     private const int UsualRows = 128;
 
+    /// <summary>A page ends after this many examined versions, visible or not.</summary>
+    private const int MaxExaminedVersions = 500_000;
+
+    /// <summary>The most single keys that are read while the gate is held.</summary>
+    private const int LookupsPerSlice = 128;
+
     private readonly KeyspacePartitioning _partitioning;
     private readonly List<MvccRow> _slice = [];
+    private readonly RowSieve? _sieve;
     private int _examined;
+    private int _lookedUp;
+    private MvccScanResult? _unsifted;
 
     public ScanPage(RangeScan request, RangeDescriptor descriptor, KeyspacePartitioning partitioning)
     {
@@ -22,6 +34,7 @@ internal sealed class ScanPage
         _partitioning = partitioning;
         (Start, End) = descriptor.Cut(request.Start, request.End);
         BytesLeft = request.MaxBytes;
+        _sieve = request.Values is { } values ? new(values) : null;
     }
 
     public RangeScan Request { get; }
@@ -41,7 +54,11 @@ internal sealed class ScanPage
     /// <summary>The beginning of the next page; null at the end of the interval.</summary>
     public byte[]? ResumeKey { get; private set; }
 
-    private bool TakesAll => Request is { Filter: null, LeasedOnly: false };
+    public QueryFigures Figures => _sieve?.Figures ?? new(_lookedUp, Examined: 0, Matched: 0);
+
+    private bool TakesAll => Request is { Filter: null, LeasedOnly: false, Values: null };
+
+    private bool IsFull => Items.Count >= Request.Limit || BytesLeft <= 0 || _sieve is { IsSpent: true };
 
     public List<MvccRow> BeginSlice(int rows)
     {
@@ -51,26 +68,54 @@ internal sealed class ScanPage
         return _slice;
     }
 
-    /// <summary>Adds the rows of a slice to the page.</summary>
-    /// <param name="resumeKey">Where the store stopped; null at the end of the interval.</param>
-    /// <param name="examined">The number of versions that the slice examined.</param>
-    /// <param name="maxExamined">The page ends after this many examined versions, even with few rows.</param>
-    /// <returns>Whether another slice is needed.</returns>
-    public bool EndSlice(byte[]? resumeKey, int examined, int maxExamined)
+    /// <summary>Adds the rows of a slice to the page. Those of a query wait for <see cref="Sift"/>.</summary>
+    /// <returns>Whether another slice may be needed.</returns>
+    public bool EndSlice(MvccScanResult slice)
     {
-        _examined += examined;
+        if (_sieve is null)
+            return AddSlice(slice);
+        _unsifted = slice;
+        return true;
+    }
+
+    /// <summary>Evaluates a query's filter on the last slice. Call it without the gate.</summary>
+    /// <returns>Whether another slice may be needed.</returns>
+    public bool Sift()
+    {
+        (var slice, _unsifted) = (_unsifted, null);
+        return slice is not { } rows || AddSlice(rows);
+    }
+
+    /// <summary>Adds the rows of the next of <see cref="RangeScan.Keys"/>.</summary>
+    /// <returns>Whether another slice is needed.</returns>
+    public bool LookUpSlice(IVersionWalks store, byte[][] keys, Timestamp at)
+    {
+        for (var end = Math.Min(keys.Length, _lookedUp + LookupsPerSlice); _lookedUp < end && !IsFull; _lookedUp++)
+        {
+            if (store.Get(keys[_lookedUp], at) is { } version)
+                Take(new(keys[_lookedUp], version));
+        }
+
+        return _lookedUp < keys.Length && !IsFull;
+    }
+
+    private bool AddSlice(MvccScanResult slice)
+    {
+        var resumeKey = slice.ResumeKey;
+        _examined += slice.Examined;
         if (TakesAll)
             Items.EnsureCapacity(Items.Count + _slice.Count);
         foreach (var row in _slice)
         {
-            if (Items.Count == Request.Limit || BytesLeft <= 0)
+            if (IsFull)
             {
                 // The rest of the slice belongs to the next page.
                 ResumeKey = Request.Reverse ? KeyAfter(row.Key) : row.Key.ToArray();
                 return false;
             }
 
-            if (Passes(row.Key))
+            var passes = Passes(row.Key);
+            if (_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes)
                 Take(row);
         }
 
@@ -86,7 +131,7 @@ internal sealed class ScanPage
         else
             Start = resumeKey;
 
-        return Items.Count < Request.Limit && BytesLeft > 0 && _examined < maxExamined;
+        return !IsFull && _examined < MaxExaminedVersions;
     }
 
     private void Take(MvccRow row)

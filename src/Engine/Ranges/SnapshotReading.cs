@@ -13,9 +13,6 @@ internal static class SnapshotReading
     /// <summary>The most rows that are read while the gate is held.</summary>
     private const int ScanSliceRows = 512;
 
-    /// <summary>A page ends after this many examined versions, visible or not.</summary>
-    private const int MaxExaminedVersions = 500_000;
-
     /// <returns>Null if <paramref name="missing"/> must be fetched first.</returns>
     public static ReadResult? TryGet(
         VersionStore store,
@@ -48,11 +45,14 @@ internal static class SnapshotReading
     /// <returns>Whether another slice is needed.</returns>
     public static bool ScanSlice(IVersionWalks store, ScanPage page, Timestamp at)
     {
+        if (page.Request.Keys is { } keys)
+            return page.LookUpSlice(store, keys, at);
+        var isKeysOnly = page.Request is { KeysOnly: true, Values: null };
         var rows = page.BeginSlice(ScanSliceRows);
         var resume = store.Scan(
-            new(page.Start, page.End, at, page.SliceLimit, page.BytesLeft, page.Request.Reverse, page.Request.KeysOnly),
+            new(page.Start, page.End, at, page.SliceLimit, page.BytesLeft, page.Request.Reverse, isKeysOnly),
             rows
         );
-        return page.EndSlice(resume.ResumeKey, resume.Examined, MaxExaminedVersions);
+        return page.EndSlice(resume);
     }
 }

@@ -1,6 +1,7 @@
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
@@ -46,6 +47,9 @@ internal abstract class LeaderOperations : IKeyRange
         AskAsync(resolutions, static (leader, asked) => leader.ResolveAsync(asked));
 
     public ValueTask<Failure?> CloseAsync() => AskAsync(0, static (leader, _) => leader.CloseAsync());
+
+    public ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) =>
+        AskAsync(request, static (leader, asked) => leader.CatchUpAsync(asked));
 
     public ValueTask<Failure?> RefreshAsync(RangeRefresh request) =>
         AskAsync(request, static (leader, asked) => leader.RefreshAsync(asked));

@@ -4,46 +4,19 @@ using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Routing;
 
-/// <summary>
-/// The clocks of the other nodes. All who ask while a round is under way share the next one: that reads every clock
-/// after they asked, and a node has one round at a time on its way.
-/// </summary>
+/// <summary>The clocks of the other nodes. Each is read after the caller has asked.</summary>
 internal sealed class NodeClocks(INodes nodes, TimeProvider time)
 {
     /// <summary>Whoever asks has another way after the largest offset between clocks.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(250);
 
-    private readonly Lock _gate = new();
-    private Task<Timestamp?> _running = Task.FromResult<Timestamp?>(null);
-    private Task<Timestamp?>? _next;
+    private SharedRounds<Timestamp?>? _rounds;
 
     /// <summary>
     /// The highest timestamp that another node knows, zero when there is no other; null when one did not answer.
     /// </summary>
-    public Task<Timestamp?> ReadAsync()
-    {
-        lock (_gate)
-        {
-            if (_next is not null)
-                return _next;
-
-            // Off the caller's scheduler: a round is shared, and must not wait for one grain's turns.
-            return _running.IsCompleted
-                ? _running = nodes.Scheduler.RunAsync(AskAllAsync).Unwrap()
-                : _next = AskAfter(_running);
-        }
-    }
-
-    private Task<Timestamp?> AskAfter(Task running) =>
-        nodes
-            .Scheduler.RunAsync(async () =>
-            {
-                await running.Quietly();
-                lock (_gate)
-                    (_running, _next) = (_next!, null);
-                return await AskAllAsync();
-            })
-            .Unwrap();
+    public Task<Timestamp?> ReadAsync() =>
+        LazyInitializer.EnsureInitialized(ref _rounds, () => new(nodes.Scheduler, AskAllAsync)).NextAsync();
 
     private async Task<Timestamp?> AskAllAsync()
     {

@@ -33,4 +33,7 @@ internal sealed record NodeBounds
     public TimeSpan PauseBetweenReopenings { get; init; } = ReplicaLife.DefaultReopeningPause;
 
     public TimeSpan PauseBetweenRebuilds { get; init; } = ReplicaLife.DefaultRebuildPause;
+
+    /// <summary>The entries after which an indexer commits a transaction.</summary>
+    public int IndexBatch { get; init; } = 2_000;
 }

@@ -11,7 +11,7 @@ internal static class WriteRules
 {
     public static Failure? Check(string keyspace, KeyWrite write, CoordinatorContext context)
     {
-        if (KeyLimits.Check(write.Key) is { } invalid)
+        if (KeyLimits.Check(write.Key) is { } invalid && !SystemNames.IsEntry(keyspace, write.Key))
             return invalid;
         if (!context.MayWriteSystem && IsSystem(keyspace))
             return Failure.NotApplied(ErrorCode.Forbidden, $"keyspace {keyspace} is read-only for clients");

@@ -20,6 +20,7 @@ internal sealed class Node : IDisposable
         Replicas = new(host, host.Taps.Recovery(Reports));
         Control = new(host, Replicas);
         Requests = new(host, Replicas, Control);
+        Queries = new(host, Replicas, Control, Requests);
         Moves = new(host, Replicas, Control);
         Repairs = new(host, Replicas, Control, Requests);
         Maintenance = new(host, Replicas, Control);
@@ -48,6 +49,7 @@ internal sealed class Node : IDisposable
                 host.Log<LeaseSupervisor>()
             ),
             Repairs.Fencing,
+            .. Queries.Loops,
             .. Moves.Loops,
             .. Maintenance.Loops,
             .. jobs.Select(job => new JobDriver(job, host.Nodes, Control.Catalog, host.Control, host.Time, host.Logs)),
@@ -61,6 +63,8 @@ internal sealed class Node : IDisposable
     public ControlParts Control { get; }
 
     public RequestParts Requests { get; }
+
+    public QueryParts Queries { get; }
 
     public MoveParts Moves { get; }
 

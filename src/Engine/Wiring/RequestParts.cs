@@ -35,6 +35,7 @@ internal sealed class RequestParts : IDisposable
         Refusals = new(view, router);
         var reads = new ReadRouting(nodes, leaders, view, router, time);
         Keys = new(view, control.Requests, nodes, leaders, router, reads, control.Fence, Refusals, Context, time);
+        Lookups = new(router, reads);
         Feeds = new(view, control.Requests, router, nodes, clock, time);
 
         Coordinators = host.CoordinatorsOf(Regions);
@@ -63,6 +64,8 @@ internal sealed class RequestParts : IDisposable
     public RefusalRanges Refusals { get; }
 
     public KeyValueStore Keys { get; }
+
+    public KeyLookups Lookups { get; }
 
     public ChangeFeed Feeds { get; }
 

@@ -3,6 +3,7 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Loops;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
@@ -122,7 +123,8 @@ internal sealed class DueSplits(
         if (
             meta.Current is not { } snapshot
             || snapshot.FindRange(leader.Range) is not { } range
-            || snapshot.FindActive(range.Keyspace) is not { Keyspace.IsSystem: false }
+            || snapshot.FindActive(range.Keyspace) is null
+            || SystemNames.HasOwnData(range.Keyspace)
         )
             return;
 

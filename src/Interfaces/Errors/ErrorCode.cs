@@ -182,4 +182,16 @@ public enum ErrorCode
 
     /// <summary>The lease has ended, or never existed. It never lives again.</summary>
     LeaseEnded,
+
+    /// <summary>The index exists with another definition.</summary>
+    IndexExists,
+
+    /// <summary>No such index.</summary>
+    IndexNotFound,
+
+    /// <summary>The order of a query needs an index, and none fits.</summary>
+    IndexNeeded,
+
+    /// <summary>The order of a query needs an index that is being built, or is behind.</summary>
+    IndexNotReady,
 }

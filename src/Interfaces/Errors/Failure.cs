@@ -59,6 +59,7 @@ public sealed record Failure(
                 or ErrorCode.TransactionConflict
                 or ErrorCode.IdempotencyInProgress
                 or ErrorCode.RateLimited
+                or ErrorCode.IndexNotReady
                 or ErrorCode.RegionUnreachable;
 
     /// <remarks>An operation that has nothing to tell when it succeeds returns its failure, or null.</remarks>

@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Interfaces.Keys;
@@ -189,6 +190,10 @@ public sealed record ScanResult : IFailable<ScanResult>
     /// <summary>To a transaction: the clock of the node that answered; else zero.</summary>
     [Id(7)]
     public Timestamp Clock { get; init; }
+
+    /// <summary>Of a scan for a query: its work.</summary>
+    [Id(8)]
+    public QueryFigures Figures { get; init; }
 
     /// <summary>A failed scan.</summary>
     public static ScanResult Failed(Failure failure) => new() { Failure = failure };

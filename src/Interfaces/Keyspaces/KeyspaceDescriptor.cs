@@ -1,5 +1,7 @@
+using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Keyspaces;
@@ -112,6 +114,10 @@ public sealed record KeyspaceDescriptor
     /// <summary>When a forced failover last gave ranges of it successors; zero if none did.</summary>
     [Id(15)]
     public Timestamp FailedOverAt { get; init; }
+
+    /// <summary>Its indexes; null for none. A request to create a keyspace ignores them.</summary>
+    [Id(16), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<IndexDefinition>? Indexes { get; init; }
 
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);

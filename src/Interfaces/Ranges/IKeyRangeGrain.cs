@@ -1,6 +1,7 @@
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Ranges;
@@ -92,6 +93,10 @@ public interface IKeyRange
     /// <returns>Why the range cannot be deleted yet; null when it can.</returns>
     [Alias("close")]
     ValueTask<Failure?> CloseAsync();
+
+    /// <summary>Asks the indexer that runs at the leader of an index's first range.</summary>
+    [Alias("catch-up")]
+    ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) => throw new NotSupportedException();
 
     /// <summary>
     /// Checks that keys and intervals did not change. Null if so, else a

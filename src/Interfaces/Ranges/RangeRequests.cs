@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Interfaces.Ranges;
@@ -110,6 +111,17 @@ public sealed record RangeScan(
     /// </summary>
     [Id(12)]
     public bool LeasedOnly { get; init; }
+
+    /// <summary>Of a query: only rows with these values; null for all. Nodes before 0.4.0 ignore it.</summary>
+    [Id(13)]
+    public ValueFilter? Values { get; init; }
+
+    /// <summary>
+    /// Only these routing keys of the interval, in this order; null for all. <see cref="ScanResult.Figures"/> tells how
+    /// many of them the page has looked up. Nodes before 0.4.0 ignore it.
+    /// </summary>
+    [Id(14)]
+    public byte[][]? Keys { get; init; }
 }
 
 /// <summary>An interval of the user's keys.</summary>

@@ -119,6 +119,11 @@ internal sealed record Profile
     public TimeSpan DeadNodeTimeout { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>The product's pauses are as long as a whole run.</summary>
+    /// <summary>
+    /// The entries of an indexer's transaction; zero in a run without indexes, whose loops then rest.
+    /// </summary>
+    public int IndexBatch { get; init; }
+
     public NodeBounds Bounds =>
         new()
         {
@@ -126,6 +131,7 @@ internal sealed record Profile
             CheckpointBlockBytes = CheckpointBlockBytes,
             MaxResolutions = MaxResolutions,
             MaxLeaseKeys = MaxLeaseKeys,
+            IndexBatch = IndexBatch,
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };

@@ -3,6 +3,7 @@ using System.Globalization;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Replication;
@@ -16,6 +17,7 @@ using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Eventual;
 using GrainDb.Simulation.Leases;
+using GrainDb.Simulation.Queries;
 using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;
 using Trace = GrainDb.Simulation.Core.Trace;
@@ -34,8 +36,8 @@ internal static class Commands
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --large NODES RANGES
-               GrainDb.Simulation (--control | --requests | --leases) (--seeds N [--from S] | --seed S [--trace])
-                                  [--variant X]
+               GrainDb.Simulation (--control | --requests | --leases | --queries)
+                                  (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
 
@@ -52,6 +54,7 @@ internal static class Commands
           --control     of the control plane; variants: see ControlFaults and FailoverFaults
           --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
           --leases      of many holders of leases; variants: see LeaseFaults
+          --queries     of queries and indexes under writers; variants: see IndexFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -108,6 +111,7 @@ internal static class Commands
                 "--control" => (control = ControlRun.One) is not null,
                 "--requests" => (control = RequestRun.One) is not null,
                 "--leases" => (control = (each, trace) => LeaseRun.One(each, trace).Violation) is not null,
+                "--queries" => (control = (each, trace) => QueryRun.One(each, trace).Violation) is not null,
                 "--eventual" => isEventual = true,
                 "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
                     next,
@@ -157,6 +161,7 @@ internal static class Commands
                     typeof(RoutingFaults),
                     typeof(CoordinatorFaults),
                     typeof(LeaseFaults),
+                    typeof(IndexFaults),
                     typeof(StorageFaults),
                 ]
             : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]

@@ -108,7 +108,7 @@ internal sealed class NodeProcess
         }
 
         Node.StartReplicas();
-        foreach (var loop in Node.Loops)
+        foreach (var loop in Node.Loops.Except(_cluster.Profile.IndexBatch > 0 ? [] : Node.Queries.Loops))
             Process.Start(() => loop.StartAsync(Calls.Scheduler, CancellationToken.None));
         Process.Start(JoinAsync);
         PingAll();

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -59,6 +60,19 @@ internal sealed class RangeDamage(
                     ),
                 cancellationToken
             );
+
+        // Feeds do not report the loss. A new build cannot read the damaged rows either.
+        if (catalog.Current!.Indexes.Count > 0)
+            await requests.RepeatAsync(
+                () =>
+                    catalog.UpdateAsync(
+                        now => IndexRows.Rebuild(now, present.Range.Keyspace, nodes.NewId),
+                        cancellationToken
+                    ),
+                cancellationToken
+            );
+        if (SystemNames.HasEntries(present.Range.Keyspace))
+            return present with { Warnings = ["Nothing is lost: the index of these entries is built anew."] };
         if (await OrderAsync(decider.Node, id, [.. present.Gaps.Select(lost => lost.Gap)]) is { } failure)
             throw new GrainDbException(failure);
         foreach (var lost in present.Gaps)
@@ -110,7 +124,7 @@ internal sealed class RangeDamage(
         yield return "Take a full backup afterwards. One that builds on an older backup has the keys' older values.";
         foreach (var reason in taken.SelectMany(each => each.Reasons).Distinct(StringComparer.Ordinal))
             yield return $"{char.ToUpperInvariant(reason[0])}{reason[1..]}.";
-        if (range.Keyspace.StartsWith("system.", StringComparison.Ordinal))
+        if (SystemNames.HasOwnData(range.Keyspace))
             yield return "These are keys of the database itself. Sagas, leases or orders may lose their state.";
         if (taken.Count < all)
             yield return $"This plan has {taken.Count} of {all} intervals. Repeat the command for the others.";

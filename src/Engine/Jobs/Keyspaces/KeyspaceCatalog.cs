@@ -80,6 +80,7 @@ internal sealed class KeyspaceCatalog(
             keyspace with
             {
                 RestoredTo = default,
+                Indexes = null,
             },
             KeyspacePlacement.Starts(keyspace),
             idempotency,

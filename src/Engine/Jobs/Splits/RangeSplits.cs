@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -123,7 +124,7 @@ internal sealed class RangeSplits(
             || snapshot.FindActive(range.Keyspace) is not { Keyspace: var keyspace }
         )
             throw Failed(ErrorCode.RangeNotFound, $"there is no range {leader.Range}");
-        if (keyspace.IsSystem)
+        if (SystemNames.HasOwnData(keyspace.Name))
             throw Failed(
                 ErrorCode.Forbidden,
                 $"range {range.Id} belongs to keyspace '{keyspace.Name}', whose ranges are not split"

@@ -10,6 +10,9 @@ namespace GrainDb.Engine.Runs;
 /// </summary>
 internal interface IVersionWalks
 {
+    /// <summary>The live version of a key; null if it has none.</summary>
+    MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at);
+
     MvccScanResult Scan(ScanSlice slice, List<MvccRow> into);
 
     /// <summary>

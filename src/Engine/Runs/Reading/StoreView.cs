@@ -62,6 +62,18 @@ internal sealed partial class StoreView(Layers layers, MvccStore? table, Timesta
         return newest;
     }
 
+    /// <summary>The copy keeps no block in memory.</summary>
+    public MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at)
+    {
+        ThrowIfCollected(at);
+        return Find(key, at, withValue: true) is { Timestamp.IsZero: false } version && version.IsLiveAt(at)
+            ? version with
+            {
+                Value = version.Value.ToArray(),
+            }
+            : null;
+    }
+
     public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into)
     {
         ThrowIfCollected(slice.At);

@@ -7,6 +7,9 @@ namespace GrainDb.Engine.Runs;
 /// <summary>The walks of a store that is wholly in memory.</summary>
 internal sealed class TableWalks(MvccStore table) : IVersionWalks
 {
+    public MvccVersion? Get(ReadOnlySpan<byte> key, Timestamp at) =>
+        table.TryGet(key, at, out var version) ? version : null;
+
     public MvccScanResult Scan(ScanSlice slice, List<MvccRow> into) =>
         table.Scan(
             slice.Start,

@@ -1,0 +1,60 @@
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Filters;
+
+internal enum TestKind
+{
+    Eq,
+    Ne,
+    In,
+    Lt,
+    Lte,
+    Gt,
+    Gte,
+    StartsWith,
+}
+
+/// <summary>An operator with its operands, which are JSON. Only <c>in</c> can have more or fewer than one.</summary>
+internal sealed class FieldTest(TestKind kind, byte[][] operands, bool isTime)
+{
+    private readonly byte[][] _keys =
+    [
+        .. operands.Select(operand => SortKey.Of(operand, isTime, int.MaxValue)).Order(ByteOrder.Instance),
+    ];
+
+    public TestKind Kind => kind;
+
+    public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
+
+    /// <summary>The operand as an entry has it.</summary>
+    public byte[] EntryKey => SortKey.Of(operands[0], isTime, QueryLimits.EntryFieldLength);
+
+    /// <summary>Takes the <see cref="SortKey"/> of a value.</summary>
+    public bool Holds(ReadOnlySpan<byte> key) =>
+        kind switch
+        {
+            TestKind.Eq => key.SequenceEqual(_keys[0]),
+            TestKind.Ne => !key.SequenceEqual(_keys[0]),
+            TestKind.In => IsListed(key),
+            TestKind.StartsWith => key.StartsWith(_keys[0].AsSpan(..^1)),
+            _ when key[0] != _keys[0][0] => false,
+            TestKind.Lt => key.SequenceCompareTo(_keys[0]) < 0,
+            TestKind.Lte => key.SequenceCompareTo(_keys[0]) <= 0,
+            TestKind.Gt => key.SequenceCompareTo(_keys[0]) > 0,
+            _ => key.SequenceCompareTo(_keys[0]) >= 0,
+        };
+
+    private bool IsListed(ReadOnlySpan<byte> key)
+    {
+        for (int low = 0, high = _keys.Length; low < high; )
+        {
+            var middle = (low + high) / 2;
+            var order = key.SequenceCompareTo(_keys[middle]);
+            if (order == 0)
+                return true;
+            (low, high) = order < 0 ? (low, middle) : (middle + 1, high);
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,56 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Keys;
+using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Indexes;
+
+/// <summary>What the indexers and queries of a node share.</summary>
+internal sealed record IndexContext(
+    ICatalog Catalog,
+    INodes Nodes,
+    RangeRouter Router,
+    KeyValueStore Keys,
+    KeyLookups Lookups,
+    SystemTransactions Transactions,
+    HybridLogicalClock Clock,
+    TimeProvider Time
+)
+{
+    /// <summary>The time limit of an indexer's calls.</summary>
+    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
+
+    /// <inheritdoc cref="NodeBounds.IndexBatch"/>
+    public required int Batch { get; init; }
+
+    /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
+    public ValueTask<IndexProgress> AskAsync(
+        CatalogIndex index,
+        Timestamp atLeast,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var budget = new TimeBudget(Time, timeout);
+        return Router.RunAsync(
+            RequestKind.Read,
+            view =>
+                index.FindEntries(view) is { } entries
+                    ? Router.Leader(entries.Ranges[0].Id).CatchUpAsync(new(atLeast, budget.LeftForCallee))
+                    : new(new IndexProgress()),
+            timeout,
+            cancellationToken,
+            view => [index.FindEntries(view)?.Ranges[0]]
+        );
+    }
+
+    public TimeSpan LagOf(IndexProgress progress) =>
+        TimeSpan.FromMilliseconds(
+            progress.Done.IsZero ? 0 : Math.Max(0, Clock.Now().Milliseconds - progress.Done.Milliseconds)
+        );
+}

@@ -1,0 +1,17 @@
+namespace GrainDb.Engine.Indexes;
+
+/// <summary>Deliberate errors of indexes. See <c>DeliberateError</c>.</summary>
+internal static class IndexFaults
+{
+#if DEBUG
+    public static readonly DeliberateError
+#else
+    public const bool // false, so that the compiler leaves their branches out
+#endif
+        // A step of several transactions does not record its end.
+        NoDoing = new(),
+        // A transaction does not check the row of progress.
+        NoRowCheck = new(),
+        // A query takes the index as it is.
+        NoWait = new();
+}

@@ -1,0 +1,105 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Indexes;
+
+/// <summary>
+/// The changes of an index's keys, range by range, by one view of the catalog. An indexer needs no order between keys,
+/// so nothing merges them. If the ranges change, the step fails, and the next one has the new ranges.
+/// </summary>
+internal sealed class IndexFeed
+{
+    /// <summary>The bounds of the answers of all ranges together, in batches and in bytes.</summary>
+    private const int MaxBatches = 16,
+        MaxBytes = 16 << 20;
+
+    private const int MinAnswerBytes = 16 << 10;
+
+    private static readonly TimeSpan RangeWait = TimeSpan.FromSeconds(1);
+
+    private readonly CatalogIndex _index;
+    private readonly IndexContext _context;
+    private readonly RangeChanges _template;
+
+    /// <param name="index">The index.</param>
+    /// <param name="context">Its node.</param>
+    /// <param name="hold">The ranges keep the versions from here on, where a successor would begin.</param>
+    public IndexFeed(CatalogIndex index, IndexContext context, Timestamp hold)
+    {
+        (_index, _context) = (index, context);
+        Map = context.Catalog.Current!.FindActive(index.Keyspace) ?? throw new GrainDbException(Changed);
+        var keys = ScanOf(index, Timestamp.Zero, limit: 1, resumeKey: null);
+        var (start, end) = ScanBounds.Of(keys, Map.Keyspace.Partitioning);
+        Ranges = [.. Map.Ranges.Take(Map.IndexOf(start)..(Map.LastIndexBelow(end) + 1))];
+        var isFiltered = Map.Keyspace.Partitioning == KeyspacePartitioning.Hash && !keys.Start.IsEmpty;
+        _template = new()
+        {
+            After = default,
+            Generation = default,
+            Start = start,
+            End = end,
+            Filter = isFiltered ? new(keys.Start, keys.End) : null,
+            MaxChanges = context.Batch * Math.Max(1, MaxBatches / Ranges.Length),
+            MaxBytes = Math.Max(MinAnswerBytes, MaxBytes / Ranges.Length),
+            Wait = RangeWait,
+            Feed = index.Id,
+            Hold = hold,
+            WithExpiries = true,
+        };
+    }
+
+    public KeyspaceMap Map { get; }
+
+    public RangeDescriptor[] Ranges { get; }
+
+    /// <summary>The router does not repeat this code.</summary>
+    private static Failure Changed => Failure.NotApplied(ErrorCode.PlanOutdated, "the ranges have changed");
+
+    public static ScanQuery ScanOf(CatalogIndex index, Timestamp at, int limit, byte[]? resumeKey) =>
+        new(
+            index.Definition.Prefix,
+            ScanQuery.EndOfPrefix(index.Definition.Prefix),
+            at,
+            limit,
+            Reverse: false,
+            KeysOnly: false,
+            resumeKey
+        );
+
+    /// <summary>How far an answer reaches. It can end among the expiries just above its resolved timestamp.</summary>
+    public static Timestamp ReachOf(RangeChangesResult answer) =>
+        answer.Changes is [.., var last] ? Timestamp.Later(answer.Resolved, last.Version) : answer.Resolved;
+
+    /// <summary>Asks for the changes after a position, and waits a moment for those up to a timestamp.</summary>
+    public async Task<RangeChangesResult> AskAsync(
+        RangeDescriptor range,
+        Timestamp after,
+        ReadOnlyMemory<byte> expiredKey,
+        Timestamp atLeast,
+        CancellationToken stopping
+    )
+    {
+        var request = _template with { After = after, ExpiredKey = expiredKey, AtLeast = atLeast };
+        var answer = await _context.Router.RunAsync(
+            RequestKind.Read,
+            view =>
+                view.Indexes.ContainsKey(_index.Entries)
+                && view.FindRange(range.Id) is { } now
+                && now.End.AsSpan().SequenceEqual(range.End)
+                    ? _context
+                        .Router.Leader(range.Id)
+                        .ChangesAsync(request with { Generation = now.Generation }, CancellationToken.None)
+                    : new(RangeChangesResult.Failed(Changed)),
+            IndexContext.CallTimeout,
+            stopping,
+            view => [view.FindRange(range.Id)]
+        );
+        return answer.OrThrow();
+    }
+}

@@ -1,0 +1,137 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Indexes;
+
+/// <summary>
+/// Moves the entries from the timestamp <c>done</c> to a later one. For each changed key it writes the difference
+/// between the entries at these two timestamps, and never those of a value in between. So the keys can come in any
+/// order and any number of times, and a successor can repeat a step that is committed in part.
+/// </summary>
+internal sealed class IndexStep(
+    CatalogIndex index,
+    IndexContext context,
+    EntryWriter writer,
+    Timestamp done,
+    CancellationToken stopping
+)
+{
+    private readonly IndexFeed _feed = new(index, context, writer.Row.Done);
+
+    /// <summary>The end of the step.</summary>
+    public Timestamp UpTo { get; private set; }
+
+    public bool HasChanges { get; private set; }
+
+    /// <summary>Goes as far towards a timestamp as one answer of each range reaches.</summary>
+    public async Task RunAsync(Timestamp wanted)
+    {
+        var doing = writer.Row.Doing;
+        var answers = await Task.WhenAll(
+            _feed.Ranges.Select(range => _feed.AskAsync(range, done, default, doing.IsZero ? wanted : doing, stopping))
+        );
+        UpTo = doing.IsZero ? Timestamp.Later(done, answers.Min(IndexFeed.ReachOf)) : doing;
+        if (UpTo == done)
+            return;
+
+        await ApplyWholeAsync(answers.Where(answer => answer.Resolved >= UpTo).SelectMany(answer => answer.Changes));
+        foreach (var (range, answer) in _feed.Ranges.Zip(answers).Where(each => each.Second.Resolved < UpTo))
+            await ApplyInPartsAsync(range, answer);
+        if (!writer.IsEmpty || !writer.Row.Doing.IsZero)
+            await writer.CommitAsync(writer.Row with { Done = UpTo, Doing = Timestamp.Zero }, stopping);
+    }
+
+    /// <summary>With all changes of a key, the first tells whether it existed, and the last has its value.</summary>
+    private async Task ApplyWholeAsync(IEnumerable<RangeChange> changes)
+    {
+        var replaced = new List<ChangedKey>();
+        foreach (var versions in ByKey(changes))
+        {
+            var last = versions.Last();
+            var changed = new ChangedKey(
+                versions.Key,
+                last.Deleted ? null : new(versions.Key, last.Version, last.ContentType, last.Value)
+            );
+            if (versions.First().Previous.IsZero)
+                await ReplaceAsync(before: null, changed.After);
+            else
+                replaced.Add(changed);
+        }
+
+        await ReplaceAsync(replaced);
+    }
+
+    /// <summary>For a repeated step, and for more expiries at one timestamp than an answer takes.</summary>
+    private async Task ApplyInPartsAsync(RangeDescriptor range, RangeChangesResult answer)
+    {
+        var (after, expiredKey) = (done, default(ReadOnlyMemory<byte>));
+        while (true)
+        {
+            var keys = ByKey(answer.Changes).ConvertAll(versions => versions.Key);
+            for (var next = 0; next < keys.Count; )
+            {
+                var rows = await ReadSomeAsync(keys.Skip(next), UpTo);
+                await ReplaceAsync([.. keys.Skip(next).Zip(rows, (key, row) => new ChangedKey(key, row))]);
+                next += rows.Length;
+            }
+
+            if (answer.Resolved >= UpTo)
+                return;
+            if (answer.Resolved > after)
+                (after, expiredKey) = (answer.Resolved, default);
+            if (answer.Changes is [.., var last] && last.Version > after)
+                expiredKey = last.Key;
+            answer = await _feed.AskAsync(range, after, expiredKey, UpTo, stopping);
+        }
+    }
+
+    private List<IGrouping<ReadOnlyMemory<byte>, RangeChange>> ByKey(IEnumerable<RangeChange> changes) =>
+        [
+            .. changes
+                .Where(change => change.Version <= UpTo && writer.Row.HasBuilt(change.Key.Span))
+                .GroupBy(
+                    change => RoutingKey.ToUserKey(_feed.Map.Keyspace.Partitioning, change.Key),
+                    KeyComparer.Instance
+                )
+                .Where(versions => versions.Key.Span.EndsWith(index.Definition.Suffix)),
+        ];
+
+    private async Task ReplaceAsync(List<ChangedKey> changed)
+    {
+        for (var next = 0; next < changed.Count; )
+        {
+            foreach (var before in await ReadSomeAsync(changed.Skip(next).Select(each => each.Key), done))
+                await ReplaceAsync(before, changed[next++].After);
+        }
+    }
+
+    private async ValueTask ReplaceAsync(ScanItem? before, ScanItem? after)
+    {
+        HasChanges = true;
+        if (writer.IsFull)
+            await writer.CommitAsync(
+                writer.Row with
+                {
+                    Done = done,
+                    Doing = IndexFaults.NoDoing ? default : UpTo,
+                },
+                stopping
+            );
+        writer.Replace(index.Layout.EntriesOf(before), index.Layout.EntriesOf(after));
+    }
+
+    private ValueTask<ScanItem?[]> ReadSomeAsync(IEnumerable<ReadOnlyMemory<byte>> keys, Timestamp at) =>
+        context.Lookups.ReadSomeAsync(
+            index.Keyspace,
+            keys,
+            at,
+            ReadConsistency.Linearizable,
+            IndexContext.CallTimeout,
+            stopping
+        );
+
+    private readonly record struct ChangedKey(ReadOnlyMemory<byte> Key, ScanItem? After);
+}

@@ -1,0 +1,179 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Keys;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+using GrainDb.Interfaces.Ranges;
+
+namespace GrainDb.Engine.Indexes;
+
+/// <summary>
+/// Builds an index, and keeps it up with the changes of its keys (docs/protocols/indexes.md). Several can run for one
+/// index, and each can stop at any point. Rounds must not overlap; any thread may call <see cref="CatchUpAsync"/>.
+/// </summary>
+internal sealed class Indexer(CatalogIndex index, IndexContext context)
+{
+    /// <summary>Far below the shortest retention, so that the snapshots that the row names stay readable.</summary>
+    private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(10);
+
+    /// <summary>Pauses let many changes share a transaction. A query ends them.</summary>
+    private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(100),
+        IdlePause = TimeSpan.FromSeconds(1);
+
+    private static readonly Backoff AfterFailures = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
+
+    private readonly Lock _gate = new();
+    private readonly Signal _asked = new(),
+        _advanced = new();
+    private Timestamp _wanted;
+    private volatile IndexProgress? _progress;
+    private volatile bool _hasEnded;
+    private EntryWriter? _writer;
+
+    public CatalogIndex Index => index;
+
+    /// <summary>Null until it has read its row.</summary>
+    public IndexProgress? Progress => _progress;
+
+    /// <summary>The rounds that have failed since the last one that did not.</summary>
+    public int FailedRounds { get; private set; }
+
+    private Timestamp Wanted
+    {
+        get
+        {
+            lock (_gate)
+                return _wanted;
+        }
+    }
+
+    /// <summary>Answers <see cref="IKeyRange.CatchUpAsync"/>. All who wait share the next step.</summary>
+    public async ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request)
+    {
+        var budget = new TimeBudget(context.Time, request.Wait);
+        for (var isLate = false; !_hasEnded; )
+        {
+            var advanced = _advanced.NextAsync();
+            if (
+                _progress is { } now
+                && (!now.IsBuilt || request.AtLeast.IsZero || now.Shows(request.AtLeast) || isLate)
+            )
+                return now;
+
+            // The ranges would refuse a timestamp of a wrong clock, and so fail the step for all.
+            if (isLate || !context.Clock.TryReceive(request.AtLeast))
+                break;
+            lock (_gate)
+                _wanted = Timestamp.Later(_wanted, request.AtLeast);
+            _asked.Raise();
+            await advanced.WaitAsync(budget.Left, context.Time).Quietly();
+            isLate = !advanced.IsCompleted || budget.IsOver;
+        }
+
+        return IndexProgress.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the indexer cannot answer now"));
+    }
+
+    /// <summary>Sends those who wait on to the next indexer.</summary>
+    public void End()
+    {
+        _hasEnded = true;
+        _advanced.Raise();
+    }
+
+    /// <summary>Takes one step, and pauses until the next is due.</summary>
+    /// <returns>Why it has failed; null if it has not.</returns>
+    public async Task<Failure?> RoundAsync(CancellationToken stopping)
+    {
+        try
+        {
+            var pause = await StepAsync(stopping);
+            FailedRounds = 0;
+            var asked = _asked.NextAsync();
+            if (pause > TimeSpan.Zero && Wanted <= _progress!.Done)
+                await asked.WaitAsync(pause, context.Time, stopping).Quietly();
+            return null;
+        }
+        catch (GrainDbException exception)
+        {
+            _writer = null;
+            if (_progress is { } last)
+                Publish(last with { Problem = exception.Failure.Detail });
+            await Task.Delay(
+                AfterFailures.After(++FailedRounds, context.Nodes.Random.NextDouble()),
+                context.Time,
+                stopping
+            );
+            return exception.Failure;
+        }
+    }
+
+    private async Task<TimeSpan> StepAsync(CancellationToken stopping)
+    {
+        var writer = _writer ??= await LoadAsync(stopping);
+        var before = _progress!;
+        var wanted = Wanted > before.Done ? Wanted : Timestamp.Later(context.Clock.Now(), before.Done.Next);
+        var step = new IndexStep(index, context, writer, before.Done, stopping);
+        await step.RunAsync(wanted);
+
+        // Where no entry differs, done moves only in memory. So queries write nothing.
+        var row = writer.Row with { Done = step.UpTo };
+        if (row.Built is not null)
+        {
+            await BuildAsync(writer, row, stopping);
+            Publish(writer.Row.At(writer.SeenAt));
+            return TimeSpan.Zero;
+        }
+
+        Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
+        if (row.Done >= writer.Row.Done.Add(SaveEvery))
+            await writer.CommitAsync(row, stopping);
+        return row.Done < wanted ? TimeSpan.Zero
+            : step.HasChanges ? BusyPause
+            : IdlePause;
+    }
+
+    private async Task<EntryWriter> LoadAsync(CancellationToken stopping)
+    {
+        context.Clock.TryReceive(context.Catalog.Current!.Version); // a build begins after a restore or failover
+        var writer = new EntryWriter(index, context);
+        await writer.LoadAsync(stopping);
+        Publish(writer.Row.At(writer.SeenAt) with { Problem = _progress?.Problem });
+        return writer;
+    }
+
+    /// <summary>Adds as many keys as one transaction takes.</summary>
+    private async Task BuildAsync(EntryWriter writer, ProgressRow row, CancellationToken stopping)
+    {
+        var map = context.Catalog.Current!.FindActive(index.Keyspace)
+            ?? throw new GrainDbException(KeyRoute.NoKeyspace(index.Keyspace));
+        var page = await context.Keys.ScanAsync(
+            index.Keyspace,
+            IndexFeed.ScanOf(index, row.Done, context.Batch, row.Built),
+            new ValueFilter(index.Definition.Suffix, Where: null, CountOnly: false, QueryLimits.MaxExaminedKeys),
+            ReadConsistency.Linearizable,
+            IndexContext.CallTimeout,
+            stopping
+        );
+        var built = page.OrThrow().ResumeKey;
+        foreach (var item in page.Items)
+        {
+            if (writer.IsFull)
+            {
+                built = map.RoutingKeyOf(item.Key).ToArray();
+                break;
+            }
+
+            writer.Replace([], index.Layout.EntriesOf(item.Key.Span, item.Value.Span));
+        }
+
+        await writer.CommitAsync(row with { Built = built }, stopping);
+    }
+
+    private void Publish(IndexProgress progress)
+    {
+        _progress = progress;
+        _advanced.Raise();
+    }
+}

@@ -1,0 +1,124 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
+using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Planning;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Queries;
+
+/// <summary>The requests for indexes. A definition is a part of its keyspace's row, and jobs do the rest.</summary>
+internal sealed class IndexDirectory(IndexContext context, MetaRequests requests, IndexKeyspaces entries) : IIndexes
+{
+    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromMilliseconds(500);
+
+    public async Task<IndexDefinition?> CreateAsync(
+        string keyspace,
+        IndexDefinition index,
+        CancellationToken cancellationToken
+    )
+    {
+        index = index with
+        {
+            Fields = IndexLayout.Format(QueryParser.ReadFields(index.Fields)),
+            Build = context.Nodes.NewId(),
+        };
+        CatalogIndex? stored;
+        do
+        {
+            var view = await requests.RefreshAsync(cancellationToken);
+            var map = QueryStore.RequireKeyspace(view, keyspace);
+            stored = map.Indexes.FirstOrDefault(each => each.Definition.Name == index.Name);
+            if (
+                stored is null
+                && await requests.TryChangeAsync(view, view.Catalog, [Add(view, map, index)], cancellationToken)
+            )
+                stored = new(map.Keyspace, index);
+        } while (stored is null);
+
+        if (!stored.Layout.IsSameAs(new(index)))
+            throw Failed(
+                ErrorCode.IndexExists,
+                $"index '{index.Name}' exists with another definition; delete it, or choose another name"
+            );
+        if (stored.Definition.Build != index.Build)
+            return null;
+        await entries.StepFor(stored.Entries).TryRunAsync(cancellationToken); // if this fails, the job repeats it
+        await AnnounceAsync();
+        return index;
+    }
+
+    public async Task<IndexStatus[]> ListAsync(
+        string keyspace,
+        Func<IndexDefinition, bool> chooses,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var budget = new TimeBudget(context.Time, timeout);
+        var map = QueryStore.RequireKeyspace(await requests.RefreshUnlessCutOffAsync(cancellationToken), keyspace);
+        return await Task.WhenAll(map.Indexes.Where(index => chooses(index.Definition)).Select(DescribeAsync));
+
+        async Task<IndexStatus> DescribeAsync(CatalogIndex index)
+        {
+            var progress = await context.AskAsync(index, Timestamp.Zero, budget.LeftForCallee, cancellationToken);
+            return progress.Failure is { } failure
+                ? throw new GrainDbException(
+                    failure with
+                    {
+                        Detail = $"index '{index.Definition.Name}': {failure.Detail}",
+                    }
+                )
+                : new(index.Definition, progress.IsBuilt, context.LagOf(progress), progress.Problem);
+        }
+    }
+
+    public async Task DeleteAsync(string keyspace, string name, CancellationToken cancellationToken)
+    {
+        for (var isGone = false; !isGone; )
+        {
+            var view = await requests.RefreshAsync(cancellationToken);
+            var map = QueryStore.RequireKeyspace(view, keyspace);
+            var rest = map.Indexes.Select(index => index.Definition).Where(index => index.Name != name).ToList();
+            isGone =
+                rest.Count == map.Indexes.Count
+                || await requests.TryChangeAsync(view, view.Catalog, [IndexRows.With(map, rest)], cancellationToken);
+        }
+
+        await AnnounceAsync();
+    }
+
+    private static MetaChange Add(CatalogSnapshot view, KeyspaceMap map, IndexDefinition index)
+    {
+        if (map.Keyspace.IsSystem)
+            throw Failed(ErrorCode.Forbidden, $"keyspace '{map.Keyspace.Name}' belongs to the system");
+        if (map.Indexes.Count >= QueryLimits.MaxIndexes)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"keyspace '{map.Keyspace.Name}' has {QueryLimits.MaxIndexes} indexes, which is the limit"
+            );
+        if (view.KeyspaceRows.Count >= KeyspaceLimits.MaxKeyspaces)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"an index needs a keyspace, and the database has {KeyspaceLimits.MaxKeyspaces}, which is the limit"
+            );
+        IndexRows.RequireOneRule(map.Keyspace with { Indexes = [index] });
+        return IndexRows.With(map, [.. map.Keyspace.Indexes ?? [], index]);
+    }
+
+    /// <summary>Spares the other nodes the second until their next refresh. No answer depends on it.</summary>
+    private async Task AnnounceAsync()
+    {
+        var told = Task.WhenAll(
+            context.Nodes.Health.Up.Select(async node => await context.Nodes.RefreshViewAsync(node))
+        );
+        told.Abandon();
+        await told.WaitAsync(AnnounceTimeout, context.Time).Quietly();
+    }
+
+    private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
+}

@@ -1,0 +1,107 @@
+using System.Runtime.CompilerServices;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Queries;
+
+/// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
+internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
+{
+    /// <summary>After it each query waits alone, so that a slow index does not delay the snapshots of others.</summary>
+    private static readonly TimeSpan SharedWait = TimeSpan.FromSeconds(1);
+
+    private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<Round>> _rounds = [];
+
+    /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
+    public async Task<IndexProgress> WaitAsync(
+        CatalogIndex index,
+        ReadConsistency consistency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        if (IndexFaults.NoWait)
+            consistency = consistency with { Level = ReadLevel.Eventual };
+        if (index.FindEntries(context.Catalog.Current!) is null)
+            return Judge(index, new(), Timestamp.Zero);
+        if (
+            consistency.Level != ReadLevel.Linearizable
+            && await FindFreshAsync(index, consistency, budget, cancellationToken) is { } last
+        )
+            return last;
+        if (consistency.LocalOnly)
+            return IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none"));
+
+        var shared = _rounds.GetValue(index, key => new(context.Nodes.Scheduler, () => RoundAsync(key))).NextAsync();
+        await shared.WaitAsync(budget.Left, context.Time, cancellationToken).Quietly();
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!shared.IsCompleted)
+            return IndexProgress.Failed(index.NotReady("its indexer does not answer in time"));
+        var (present, progress) = await shared;
+        present = Timestamp.Later(present, consistency.Seen);
+        if (progress is not { Failure: null, IsBuilt: false } && !progress.Shows(present) && !budget.IsOver)
+            progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
+        return Judge(index, progress, present);
+    }
+
+    private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)
+    {
+        if (progress.Shows(present))
+            return progress;
+        var state = progress.IsBuilt
+            ? $"it is {context.LagOf(progress).TotalMilliseconds:0} ms behind"
+            : "it is being built";
+        return IndexProgress.Failed(
+            index.NotReady(progress.Failure?.Detail ?? (progress.Problem is { } why ? $"{state}; {why}" : state))
+        );
+    }
+
+    private async Task<Round> RoundAsync(CatalogIndex index)
+    {
+        var present = await PresentSnapshot.SettleAsync(coordination, CancellationToken.None);
+        return new(present, await context.AskAsync(index, present, SharedWait, CancellationToken.None));
+    }
+
+    /// <summary>
+    /// The stored row comes first, because a region has it even while it is cut off from the indexer.
+    /// </summary>
+    private async Task<IndexProgress?> FindFreshAsync(
+        CatalogIndex index,
+        ReadConsistency consistency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var nearest = consistency with { Level = ReadLevel.Eventual };
+        var row = await context.Keys.ReadAsync(
+            index.Entries,
+            ProgressRow.Key,
+            Timestamp.Zero,
+            nearest,
+            budget.Left,
+            cancellationToken
+        );
+        if (row.Found && ProgressRow.Decode(row.Value.Span).At(row.ReadTimestamp) is var stored && IsFresh(stored))
+            return stored;
+        return
+            !consistency.LocalOnly
+            && await context.AskAsync(index, Timestamp.Zero, budget.Left, cancellationToken) is var last
+            && IsFresh(last)
+            ? last
+            : null;
+
+        bool IsFresh(IndexProgress progress) =>
+            progress.Shows(consistency.Seen)
+            && (
+                consistency.Level != ReadLevel.Bounded
+                || FollowerReader.AgeOf(progress.Done, context.Clock) <= consistency.MaxStaleness
+            );
+    }
+
+    private sealed record Round(Timestamp Present, IndexProgress Progress);
+}

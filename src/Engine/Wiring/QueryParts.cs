@@ -1,0 +1,44 @@
+using GrainDb.Engine.Drivers;
+using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Jobs.Keyspaces;
+using GrainDb.Engine.Loops;
+using GrainDb.Engine.Queries;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>A node's queries, and what keeps their indexes.</summary>
+internal sealed class QueryParts
+{
+    public QueryParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control, RequestParts requests)
+    {
+        Context = new(
+            control.Catalog,
+            host.Nodes,
+            control.Router,
+            requests.Keys,
+            requests.Lookups,
+            requests.SystemTransactions,
+            host.Clock,
+            host.Time
+        )
+        {
+            Batch = host.Bounds.IndexBatch,
+        };
+        var entries = new IndexKeyspaces(control.Catalog, control.Keyspaces, host.Nodes, host.Log<IndexKeyspaces>());
+        Store = new(Context, control.Requests, new(Context, requests.Context));
+        Indexes = new(Context, control.Requests, entries);
+        Loops =
+        [
+            new IndexSupervisor(Context, replicas.Local, host.Log<IndexSupervisor>()),
+            new JobDriver(entries, host.Nodes, control.Catalog, host.Control, host.Time, host.Logs),
+        ];
+    }
+
+    public IndexContext Context { get; }
+
+    public QueryStore Store { get; }
+
+    public IndexDirectory Indexes { get; }
+
+    public IReadOnlyList<BackgroundLoop> Loops { get; }
+}

@@ -1,0 +1,56 @@
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Interfaces.Queries;
+
+/// <summary>The queries that a node offers to the API in its process.</summary>
+internal interface IQueries
+{
+    /// <summary>Reads one page.</summary>
+    /// <exception cref="GrainDbException">The query is wrong, or cannot be answered.</exception>
+    Task<QueryResult> QueryAsync(QueryRequest request, TimeSpan timeout, CancellationToken cancellationToken);
+}
+
+/// <summary>A page of a query, as it is asked for. The node checks the condition and the order.</summary>
+internal sealed record QueryRequest(string Keyspace)
+{
+    public byte[] Prefix { get; init; } = [];
+
+    public byte[] Suffix { get; init; } = [];
+
+    /// <summary>The condition as JSON; null for none.</summary>
+    public byte[]? Where { get; init; }
+
+    /// <summary>The order as JSON; null for none.</summary>
+    public byte[]? OrderBy { get; init; }
+
+    public int Limit { get; init; } = KeyLimits.DefaultScanLimit;
+
+    public bool KeysOnly { get; init; }
+
+    public bool CountOnly { get; init; }
+
+    /// <summary>Zero for the present.</summary>
+    public Timestamp AsOf { get; init; }
+
+    public ReadConsistency Consistency { get; init; }
+
+    /// <summary>The end of the previous page; null on the first.</summary>
+    public QueryPosition? From { get; init; }
+
+    /// <summary>Whether the caller may learn of the keys of an index.</summary>
+    public Func<IndexDefinition, bool> MayUse { get; init; } = static _ => true;
+}
+
+/// <summary>Where the next page begins.</summary>
+/// <param name="ReadTimestamp">The snapshot of all pages.</param>
+/// <param name="ResumeKey">A routing key, or an entry of the index.</param>
+/// <param name="Index">The id of the index's entries; empty if the query scans.</param>
+/// <param name="EntriesAt">When the entries were those of the snapshot.</param>
+internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, Guid Index, Timestamp EntriesAt);
+
+/// <summary>A page of a query.</summary>
+/// <param name="Page">Its rows and figures.</param>
+/// <param name="Next">Null on the last page.</param>
+/// <param name="Index">The name of the index; null if it scanned.</param>
+internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string? Index);

@@ -1,0 +1,35 @@
+namespace GrainDb.Interfaces.Queries;
+
+/// <summary>Bounds of queries and indexes.</summary>
+internal static class QueryLimits
+{
+    public const int MaxQueryBytes = 4 * 1024 * 1024;
+
+    public const int MaxConditions = 64;
+
+    /// <summary>How deep <c>and</c>, <c>or</c> and <c>not</c> nest.</summary>
+    public const int MaxLevels = 16;
+
+    /// <summary>The members and positions of one path.</summary>
+    public const int MaxPathSteps = 16;
+
+    /// <summary>The values of one <c>in</c>.</summary>
+    public const int MaxListValues = 1_000;
+
+    /// <summary>A page ends after so many keys, however few of them match.</summary>
+    public const int MaxExaminedKeys = 100_000;
+
+    /// <summary>The indexes of one keyspace.</summary>
+    public const int MaxIndexes = 64;
+
+    public const int MaxIndexFields = 4;
+
+    /// <summary>The catalog has all definitions of a keyspace in one row.</summary>
+    public const int MaxDefinitionBytes = 16 * 1024;
+
+    /// <summary>The bytes or digits of a field that an entry has. Stored entries depend on it.</summary>
+    public const int EntryFieldLength = 200;
+
+    /// <summary>A longer array gets one entry, which every query reads. Stored entries depend on it.</summary>
+    public const int MaxIndexedElements = 1_000;
+}

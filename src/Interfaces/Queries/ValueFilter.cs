@@ -1,0 +1,29 @@
+namespace GrainDb.Interfaces.Queries;
+
+/// <summary>What a query wants of the rows of a scan. Only JSON values pass.</summary>
+/// <param name="Suffix">The key ends so.</param>
+/// <param name="Where">A valid condition as JSON; null for none.</param>
+/// <param name="CountOnly">Whether to count the matches, and return none.</param>
+/// <param name="MaxKeys">The page ends after so many keys, matching or not.</param>
+[GenerateSerializer, Immutable, Alias("graindb.value-filter")]
+public sealed record ValueFilter(
+    [property: Id(0)] byte[] Suffix,
+    [property: Id(1)] byte[]? Where,
+    [property: Id(2)] bool CountOnly,
+    [property: Id(3)] int MaxKeys
+);
+
+/// <summary>The work of one page of a query.</summary>
+/// <param name="Keys">The keys that it passed.</param>
+/// <param name="Examined">The values that it read.</param>
+/// <param name="Matched">Those that match.</param>
+[GenerateSerializer, Immutable, Alias("graindb.query-figures")]
+public readonly record struct QueryFigures(
+    [property: Id(0)] int Keys,
+    [property: Id(1)] int Examined,
+    [property: Id(2)] int Matched
+)
+{
+    internal QueryFigures Plus(QueryFigures other) =>
+        new(Keys + other.Keys, Examined + other.Examined, Matched + other.Matched);
+}

@@ -1,0 +1,42 @@
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace GrainDb.Interfaces.Values;
+
+/// <summary>Which stored values count as JSON. Answers and queries must agree on it.</summary>
+internal static class StoredJson
+{
+    /// <summary>
+    /// Deeper documents count as text, because common parsers accept only 64 levels, including those around the value.
+    /// </summary>
+    public const int MaxDepth = 56;
+
+    /// <summary>Whether it is <c>application/json</c> or any <c>+json</c>, with or without parameters.</summary>
+    public static bool IsMediaType(ReadOnlySpan<char> mediaType)
+    {
+        if (mediaType is "application/json")
+            return true;
+        var semicolon = mediaType.IndexOf(';');
+        var essence = (semicolon < 0 ? mediaType : mediaType[..semicolon]).Trim();
+        return essence.Equals("application/json", StringComparison.OrdinalIgnoreCase)
+            || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
+    }
+
+    public static bool IsDocument(ReadOnlySpan<byte> value)
+    {
+        var reader = new Utf8JsonReader(value, new() { MaxDepth = MaxDepth });
+        try
+        {
+            while (reader.Read())
+            {
+                // reading to the end checks the document
+            }
+
+            return Utf8.IsValid(value);
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+}

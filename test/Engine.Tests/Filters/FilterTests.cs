@@ -1,0 +1,152 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
+using GrainDb.Engine.Queries;
+using GrainDb.Engine.Tests.Mvcc;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Queries;
+using GrainDb.Simulation.Queries;
+using GrainDb.Support;
+
+namespace GrainDb.Engine.Tests.Filters;
+
+/// <summary>Conditions, entries and plans against the model, without a cluster and so with far more cases.</summary>
+public sealed class FilterTests
+{
+    private static IEnumerable<Random> Seeds =>
+        Enumerable.Range(Effort.FirstSeed, Effort.Of(60, 1500)).Select(seed => new Random(seed));
+
+    [Fact]
+    public void A_filter_and_each_plan_find_what_the_model_finds_and_in_its_order()
+    {
+        var byPlan = 0;
+        foreach (var keys in Seeds.Select(random => new QueriedKeys(random)))
+        {
+            var documents = Enumerable
+                .Range(10, 30)
+                .ToDictionary(number => $"h{number}/s", _ => Bytes(keys.Draw.Document()));
+            for (var count = 0; count < 20; count++)
+            {
+                var query = ParsedQuery.Of(keys.DrawQuery());
+                var where = JsonElement.Parse(query.Request.Where);
+                var wanted = documents
+                    .Keys.Where(key => QueryModel.Parse(documents[key]) is { } json && QueryModel.Holds(where, json))
+                    .ToList();
+                Assert.Equal(
+                    wanted,
+                    documents.Keys.Where(key => query.Where.Matches(QueriedKeys.Json, documents[key]))
+                );
+
+                foreach (
+                    var plan in IndexPlan.AllFor(
+                        query,
+                        keys.Indexes.Select(each => new CatalogIndex(new() { Name = "k" }, each))
+                    )
+                )
+                {
+                    var found = wanted
+                        .SelectMany(key => plan.Index.Layout.EntriesOf(Bytes(key), documents[key]))
+                        .Where(entry => plan.Intervals.Any(each => !each.Within(new(entry, [.. entry, 0])).IsEmpty))
+                        .Order(ByteOrder.Instance)
+                        .Select(entry => Encoding.UTF8.GetString(plan.Index.Layout.KeyOf(entry).Span));
+                    if (query.Request.OrderBy is { } order)
+                        Assert.Equal(
+                            wanted.OrderBy(
+                                key => JsonElement.Parse(documents[key]),
+                                Comparer<JsonElement>.Create(
+                                    (left, right) => QueryModel.Order(JsonElement.Parse(order), left, right)
+                                )
+                            ),
+                            found
+                        );
+                    else
+                        Assert.Equal(wanted, found.Order(StringComparer.Ordinal));
+                    byPlan += wanted.Count;
+                }
+            }
+        }
+
+        Assert.True(byPlan > 1000, $"plans have found only {byPlan} rows");
+    }
+
+    [Fact]
+    public void Damaged_values_fail_no_query_and_match_only_if_they_are_json()
+    {
+        foreach (var random in Seeds)
+        {
+            var draw = new RandomQueries(random);
+            var inner = draw.Condition(depth: 2);
+            var always = QueryParser.ReadWhere(Bytes($$"""{"or":[{{inner}},{"not":{{inner}}}]}"""));
+            for (var count = 0; count < 50; count++)
+            {
+                byte[] value =
+                [
+                    .. Bytes(draw.Document())
+                        .Select(each =>
+                            random.Next(20) > 0 ? each : draw.Any([.. "\"\\{}[],:.e-u0 "u8, byte.MaxValue])
+                        ),
+                ];
+                Assert.Equal(
+                    Utf8.IsValid(value) && QueryModel.Parse(value) is not null,
+                    always.Matches(QueriedKeys.Json, value)
+                );
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("{'path':'a','eq':1}", "$.where.path must begin with $")]
+    [InlineData("{'path':'$..a','eq':1}", "$.where.path needs .name, [number] or [*] at character 2")]
+    [InlineData("{'path':'$[-1]','eq':1}", "$.where.path needs")]
+    [InlineData("{'path':'$[*][*]','eq':1}", "$.where.path can have only one")]
+    [InlineData("{'path':'$.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a','eq':1}", "$.where.path has more than 16")]
+    [InlineData("{'path':'$'}", "$.where needs one of eq")]
+    [InlineData("{'eq':1}", "$.where needs a path")]
+    [InlineData("{'or':[{'path':'$','eq':1},{'path':'$','like':1}]}", "$.where.or[1] has the unknown member 'like'")]
+    [InlineData("{'\\ud800':1}", "$.where has the unknown member")]
+    [InlineData("{'and':[],'path':'$'}", "$.where has 'and', so")]
+    [InlineData("{'not':{'path':'$','in':[1,[]]}}", "$.where.not.in[1] must be a string, a number")]
+    [InlineData("{'path':'$','lt':true}", "$.where.lt must be a number")]
+    [InlineData("{'path':'$','as':'time','lt':'2030-01-31'}", "$.where.lt must be a time")]
+    [InlineData("{'path':'$','as':'time','startsWith':'2'}", "$.where.startsWith cannot")]
+    public void A_wrong_condition_names_its_place(string json, string refusal) =>
+        Assert.StartsWith(refusal, RefusalOf(json), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("{'not':@}", "{'path':'$','eq':1}", "@", QueryLimits.MaxLevels)]
+    [InlineData("@,{'path':'$','eq':1}", "{'or':[]}", "{'and':[{'or':[@]},{'or':[]}]}", QueryLimits.MaxConditions - 2)]
+    [InlineData("@,1", "1", "{'path':'$','in':[@]}", QueryLimits.MaxListValues - 1)]
+    public void One_more_than_a_limit_is_refused(string step, string first, string around, int most)
+    {
+        Assert.Null(RefusalOf(Grow(most)));
+        Assert.Contains("limit", RefusalOf(Grow(most + 1)), StringComparison.Ordinal);
+
+        string Grow(int count) =>
+            Enumerable
+                .Repeat(step, count)
+                .Append(around)
+                .Aggregate(first, (inner, outer) => outer.Replace("@", inner, StringComparison.Ordinal));
+    }
+
+    /// <summary>Stored entries have these bytes.</summary>
+    [Theory]
+    [InlineData("null", false, "01")]
+    [InlineData("-0", false, "0401")]
+    [InlineData("12.50", false, "04028231323500")]
+    [InlineData("-0.05", false, "040080CAFF")]
+    [InlineData("1e200", false, "0402FF00000000000000C93100")]
+    [InlineData("\"a\\u0000\"", false, "06620100")]
+    [InlineData("[1]", false, "07")]
+    [InlineData("\"1970-01-01t00:59:60.00000009+00:59\"", true, "050A5FF37BE4168600")]
+    public void Sort_keys_keep_their_format(string json, bool isTime, string hex) =>
+        Assert.Equal(hex, Convert.ToHexString(SortKey.Of(Bytes(json), isTime, QueryLimits.EntryFieldLength)));
+
+    private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    private static string? RefusalOf(string json) =>
+        ((GrainDbException?)Record.Exception(() => QueryParser.ReadWhere(Bytes(json.Replace('\'', '"')))))
+            ?.Failure
+            .Detail;
+}

@@ -1,0 +1,46 @@
+using GrainDb.Engine.Indexes;
+using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Queries;
+using GrainDb.Support;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>Queries against their model, and proof that the checks notice an error of an index.</summary>
+public sealed class QueryTests
+{
+    private static readonly int Some = Effort.Of(2, 100);
+
+    [Fact]
+    public void No_seed_breaks_a_promise()
+    {
+        var results = Enumerable
+            .Range(Effort.FirstSeed, Some)
+            .AsParallel()
+            .Select(seed => (Seed: seed, Run: QueryRun.One(seed, Trace.None)))
+            .ToList();
+
+        Assert.Empty(
+            results
+                .Where(each => each.Run.Violation is not null)
+                .Select(each => $"seed {each.Seed}: {each.Run.Violation}")
+        );
+        Progress.Exceeds(Some * 20, results.Sum(each => each.Run.RowsByIndex), "rows by an index");
+        Progress.Exceeds(Some * 10, results.Sum(each => each.Run.RowsByScan), "rows by a scan");
+    }
+
+    [Theory]
+    [InlineData(nameof(IndexFaults.NoDoing), 1, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoRowCheck), 1, "has other entries")]
+    [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
+    public void An_error_is_noticed(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), error);
+
+        SeedSearch.Notices(
+            error,
+            seed,
+            each => QueryRun.One(each, Trace.None).Violation?.Contains(property, StringComparison.Ordinal) == true,
+            maxSeeds: 40
+        );
+    }
+}

@@ -1,0 +1,96 @@
+using System.Text;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+using GrainDb.Simulation.Requests;
+
+namespace GrainDb.Simulation.Queries;
+
+/// <summary>The keys and indexes of a run, and what its clients have learned.</summary>
+internal sealed class QueriedKeys
+{
+    public const string Json = "application/json";
+
+    public static readonly string Keyspace = RequestHistory.Keyspace.Name;
+
+    /// <summary>
+    /// Most have the prefix and the suffix that an index can have. The longest gives the longest entries.
+    /// </summary>
+    public static readonly byte[][] Keys =
+    [
+        .. "a/s b/t h/s h1/s h2/t h3/s h4/s h5/s h6/s hh/s i/s q/s r/t z/s"
+            .Split(' ')
+            .Append($"h7{new string('x', KeyLimits.MaxKeyBytes - 4)}/s")
+            .Order(StringComparer.Ordinal)
+            .Select(Bytes),
+    ];
+
+    private readonly Random _random;
+    private readonly string[][] _fields;
+
+    public QueriedKeys(Random random)
+    {
+        (_random, Draw) = (random, new(random));
+        _fields =
+        [
+            [Draw.Field(random.Next(2) == 0)],
+            [.. Enumerable.Range(0, random.Next(1, 3)).Select(_ => Draw.Field(isList: false))],
+        ];
+        Indexes =
+        [
+            .. _fields.Select(
+                (fields, number) =>
+                    new IndexDefinition(
+                        $"index{number}",
+                        Bytes(Draw.Any("", "", "h")),
+                        Bytes(Draw.Any("", "", "/s")),
+                        $"[{{{string.Join("},{", fields)}}}]"
+                    )
+            ),
+        ];
+    }
+
+    public RandomQueries Draw { get; }
+
+    public IndexDefinition[] Indexes { get; }
+
+    /// <summary>For each key, its highest version that a client was told.</summary>
+    public Timestamp[] Acknowledged { get; } = new Timestamp[Keys.Length];
+
+    public List<AnsweredQuery> Answers { get; } = [];
+
+    public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    /// <summary>Most fit an index.</summary>
+    public QueryRequest DrawQuery()
+    {
+        var number = _random.Next(Indexes.Length);
+        var (index, fields) = (Indexes[number], _fields[number]);
+        var isList = fields[0].Contains("[*]", StringComparison.Ordinal);
+        var isOrdered = !isList && _random.Next(2) == 0;
+        var parts = fields
+            .Select((each, place) => Draw.Comparison(each, isEqual: place < fields.Length - 1 || isList))
+            .SkipLast(Draw.Any(0, 0, 1))
+            .ToList();
+        if (_random.Next(3) == 0)
+            parts.Add(Draw.Condition(depth: 2));
+        return new(Keyspace)
+        {
+            Prefix = Draw.Any(index.Prefix, index.Prefix, Bytes("h")),
+            Suffix = Draw.Any(index.Suffix, index.Suffix, Bytes("/s")),
+            Where = Bytes($"{{\"and\":[{string.Join(',', parts)}]}}"),
+            OrderBy = isOrdered ? Bytes($"{{{fields[^1]},\"descending\":{Draw.Any("true", "false")}}}") : null,
+            Limit = Draw.Any(1, 3, 100),
+            KeysOnly = _random.Next(5) == 0,
+            CountOnly = !isOrdered && _random.Next(5) == 0,
+            Consistency = _random.Next(8) switch
+            {
+                0 => new(ReadLevel.Eventual, default, default, LocalOnly: false),
+                1 => new(ReadLevel.Session, default, Acknowledged.Max(), LocalOnly: false),
+                _ => ReadConsistency.Linearizable,
+            },
+        };
+    }
+}
+
+/// <summary>All pages of a query, and <see cref="QueriedKeys.Acknowledged"/> when it began.</summary>
+internal sealed record AnsweredQuery(QueryRequest Query, Timestamp[] Acknowledged, List<QueryResult> Pages);

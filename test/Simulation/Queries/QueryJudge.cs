@@ -1,0 +1,160 @@
+using System.Text;
+using System.Text.Json;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+using GrainDb.Simulation.Cluster;
+
+namespace GrainDb.Simulation.Queries;
+
+/// <summary>
+/// Compares each answer with <see cref="QueryModel"/> over the versions that the database has in the end.
+/// </summary>
+internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
+{
+    private List<HeldVersion>[] _versions = [];
+
+    public void Judge()
+    {
+        var pairs = cluster.Catalog.Indexes.Values.Select(index => (Index: index, Pair: CatchUp(index))).ToList();
+        Scan(QueriedKeys.Keyspace, Timestamp.Zero);
+        var map = cluster.Catalog.FindActive(QueriedKeys.Keyspace)!;
+        cluster.Expect(
+            cluster.Until(
+                () => map.Ranges.All(range => cluster.Serving(range.Id) is not null),
+                SimulatedCluster.EndsWithin
+            ),
+            "a range has no leader"
+        );
+        if (cluster.HasFailed)
+            return;
+        _versions = Array.ConvertAll(QueriedKeys.Keys, key =>
+            cluster.VersionsOf(QueriedKeys.Keyspace, map.RoutingKeyOf(key).ToArray())
+        );
+        keys.Answers.ForEach(Judge);
+
+        // Queries hide an entry too many, so only this finds it.
+        foreach (var (index, pair) in pairs)
+        {
+            var wanted = RowsAt(pair.Done, index.Definition.Prefix, index.Definition.Suffix)
+                .SelectMany(row => index.Layout.EntriesOf(row));
+            var stored = Scan(index.Entries, pair.EntriesAt).Skip(1).Select(item => Convert.ToHexString(item.Key.Span));
+            cluster.Expect(
+                stored.ToHashSet().SetEquals(wanted.Select(Convert.ToHexString)),
+                $"{index.Definition.Name} has other entries than its keys give at {pair.Done}"
+            );
+        }
+    }
+
+    private static string Show(ScanItem row) =>
+        $"{Encoding.ASCII.GetString(row.Key.Span[..3])}@{row.Version}:{Encoding.UTF8.GetString(row.Value.Span)}";
+
+    private void Judge(AnsweredQuery answer)
+    {
+        var (query, acknowledged, pages) = answer;
+        var at = pages[0].Page.ReadTimestamp;
+        var name = $"a query by {pages[0].Index ?? "a scan"} at {at}";
+        cluster.Expect(
+            pages.TrueForAll(page => page.Page.ReadTimestamp == at && page.Page.Items.Count <= query.Limit),
+            $"{name} has a page of another snapshot, or above its limit"
+        );
+        cluster.Expect(
+            query.Consistency.Level == ReadLevel.Eventual
+                || QueriedKeys
+                    .Keys.Zip(acknowledged)
+                    .All(each => each.Second <= at || !each.First.StartsWith(query.Prefix)),
+            $"{name} misses an acknowledged write, at the level {query.Consistency.Level}"
+        );
+
+        var wanted = Evaluate(query, at).ConvertAll(row => Show(query.KeysOnly ? row with { Value = default } : row));
+        var found = pages.SelectMany(page => page.Page.Items).Select(Show).ToList();
+        if (query.OrderBy is null)
+            found.Sort(StringComparer.Ordinal);
+        if (
+            pages.Sum(page => page.Page.Figures.Matched) != wanted.Count
+            || !found.SequenceEqual(query.CountOnly ? [] : wanted)
+        )
+            cluster.Expect(
+                holds: false,
+                $"{name} has other entries than the model: "
+                    + Encoding.UTF8.GetString([.. query.Where!, .. query.OrderBy ?? []])
+                    + $" gives [{string.Join(' ', found)}], not [{string.Join(' ', wanted)}]"
+            );
+    }
+
+    private List<ScanItem> Evaluate(QueryRequest query, Timestamp at)
+    {
+        var where = JsonElement.Parse(query.Where);
+        var rows = RowsAt(at, query.Prefix, query.Suffix)
+            .Where(row =>
+                row.ContentType == QueriedKeys.Json
+                && QueryModel.Parse(row.Value.Span) is { } json
+                && QueryModel.Holds(where, json)
+            );
+        if (query.OrderBy is null)
+            return [.. rows];
+        var order = JsonElement.Parse(query.OrderBy);
+        rows = rows.OrderBy(
+            row => JsonElement.Parse(row.Value.Span),
+            Comparer<JsonElement>.Create((left, right) => QueryModel.Order(order, left, right))
+        );
+        return [.. order.GetProperty("descending").GetBoolean() ? rows.Reverse() : rows];
+    }
+
+    private IEnumerable<ScanItem> RowsAt(Timestamp at, byte[] prefix, byte[] suffix)
+    {
+        foreach (var (key, versions) in QueriedKeys.Keys.Zip(_versions))
+        {
+            if (
+                key.StartsWith(prefix)
+                && key.EndsWith(suffix)
+                && versions.FindLast(each => each.Commit <= at) is { } last
+                && last.Stored.IsLiveAt(at)
+            )
+            {
+                var (type, value) = StoredValue.Read(last.Stored.Value);
+                yield return new(key, last.Commit, type, value);
+            }
+        }
+    }
+
+    private IndexProgress CatchUp(CatalogIndex index)
+    {
+        var pair = new IndexProgress();
+        cluster.Insist($"catching up {index.Definition.Name}", async node =>
+        {
+            var now = node.Timestamps.Now();
+            pair = await node.Node.Queries.Context.AskAsync(
+                index,
+                now,
+                cluster.Profile.CallTimeout,
+                CancellationToken.None
+            );
+            if (!pair.Shows(now))
+                throw new GrainDbException(index.NotReady($"{pair}"));
+        });
+        return pair;
+    }
+
+    private IReadOnlyList<ScanItem> Scan(string keyspace, Timestamp at)
+    {
+        IReadOnlyList<ScanItem> rows = [];
+        var all = new ScanQuery(default, null, at, KeyLimits.MaxScanLimit, Reverse: false, KeysOnly: true, null);
+        cluster.Insist($"a scan of {keyspace}", async node =>
+            rows = (
+                await node.Requests.Keys.ScanAsync(
+                    keyspace,
+                    all,
+                    default,
+                    cluster.Profile.CallTimeout,
+                    CancellationToken.None
+                )
+            )
+                .OrThrow()
+                .Items
+        );
+        return rows;
+    }
+}

@@ -1,0 +1,100 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
+using GrainDb.Engine.Planning;
+using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Simulation.Adversaries;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Requests;
+
+namespace GrainDb.Simulation.Queries;
+
+/// <summary>What one seed gave.</summary>
+/// <param name="Violation">The first broken promise; null if all hold.</param>
+/// <param name="RowsByIndex">The matches that indexes found.</param>
+/// <param name="RowsByScan">Those that scans found.</param>
+internal sealed record QueryRunResult(string? Violation, int RowsByIndex, int RowsByScan);
+
+/// <summary>
+/// Random queries over random values, from one seed. Indexes are built under writers, and have rival indexers, while
+/// nodes die, clocks differ, disks fail, and the ranges of keys and entries split.
+/// </summary>
+internal static class QueryRun
+{
+    public static QueryRunResult One(int seed, Trace trace)
+    {
+        var world = new World(seed, trace);
+        var keys = new QueriedKeys(world.NewRandom("profile"));
+        using var cluster = new SimulatedCluster(
+            world,
+            Profile.WithUsualTimes(seed % 4 == 0 ? 5 : 3) with
+            {
+                HasRuns = seed % 2 == 0,
+                IndexBatch = keys.Draw.Any(1, 1, 4, 100),
+            }
+        );
+        var keyspace = RequestHistory.Keyspace with { Retention = TimeSpan.FromDays(7) }; // the judge needs all versions
+        cluster.Create(
+            seed % 3 == 0
+                ? keyspace with
+                {
+                    Partitioning = KeyspacePartitioning.Hash,
+                    Partitions = 3,
+                    SplitKeys = [],
+                }
+                : keyspace
+        );
+        cluster.BeginTroubles();
+
+        for (var number = 0; number < 2; number++)
+        {
+            new QueryClient(cluster, new(cluster, $"writer{number}"), keys).StartWriting();
+            new QueryClient(cluster, new(cluster, $"reader{number}"), keys).StartAsking();
+        }
+
+        new RivalIndexers(cluster).Start();
+        foreach (var index in keys.Indexes)
+        {
+            cluster.WaitUpTo(2);
+            cluster.Insist("a new index", node =>
+                node.Node.Queries.Indexes.CreateAsync(keyspace.Name, index, CancellationToken.None)
+            );
+        }
+
+        for (var count = 0; count < 4; count++)
+            world.Schedule(TimeSpan.FromSeconds(8 * cluster.Random.NextDouble()), owner: null, () => Disturb(cluster));
+        new RequestTroubles(cluster).Run();
+        cluster.AwaitJobs();
+        cluster.Expect(
+            cluster.Catalog.KeyspaceRows.Count(row => SystemNames.HasEntries(row.Keyspace.Name)) == keys.Indexes.Length,
+            "the keyspaces of entries are not those of the indexes"
+        );
+        new QueryJudge(cluster, keys).Judge();
+
+        var found = keys
+            .Answers.SelectMany(answer => answer.Pages)
+            .ToLookup(page => page.Index is not null, page => page.Page.Figures.Matched);
+        return new(world.Failures.FirstOrDefault(), found[true].Sum(), found[false].Sum());
+    }
+
+    /// <summary>Splits the entries of an index, or has it built anew.</summary>
+    private static void Disturb(SimulatedCluster cluster)
+    {
+        if (
+            !cluster.AreThingsBreaking
+            || cluster.Any(cluster.Catalog.Indexes.Values).FindEntries(cluster.Catalog) is not { } entries
+        )
+            return;
+        byte[] key = [IndexLayout.EntryMark, (byte)cluster.Random.Next(SortKey.Composite)];
+        if (cluster.Random.Next(6) > 0)
+            Splitter.Split(cluster, entries.Find(key).Id, key);
+        else
+            cluster.Begin(cluster[cluster.Any(cluster.Names)], node =>
+                node.Catalog.UpdateAsync(
+                    view => IndexRows.Rebuild(view, entries.Keyspace.Name, cluster.NewId),
+                    CancellationToken.None
+                )
+            );
+    }
+}

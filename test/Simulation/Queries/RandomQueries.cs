@@ -1,0 +1,111 @@
+using GrainDb.Engine.Filters;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Simulation.Queries;
+
+/// <summary>Draws documents, fields and conditions from few values, so that they often meet at the edges.</summary>
+internal sealed class RandomQueries(Random random)
+{
+    private static readonly string Long = new('7', QueryLimits.EntryFieldLength);
+
+    private static readonly string[] Numbers =
+    [
+        .. "0 -0.0 1 1.0 10e-1 -1 -1.5 0.05 5E-2 12 100 1e+2 9007199254740992 9007199254740993".Split(' '),
+        .. $"1e400 -1e400 1e-400 {Long}1 {Long}2 -{Long}1 -{Long}2".Split(' '),
+    ];
+
+    private static readonly string[] Times = Quote(
+        "2030-01-31T12:00:00Z",
+        "2030-01-31T12:00:00.5Z",
+        "2030-01-31T13:00:00+01:00",
+        "2030-01-31T12:00:00",
+        "2030-01-31T13:00:00\\u002B01:00",
+        "1999-12-31T23:59:59.9999999-05:30"
+    );
+
+    private static readonly string[] Texts = Quote([
+        .. """ 1 a \u0061 ab a\u0000 \"}],\\ é\n \ud83d \ufffd 😀 \ud83d\ude00 2030-02-30T12:00:00Z""".Split(' '),
+        Long,
+        $"{Long}a",
+        $"{Long}b",
+    ]);
+
+    private static readonly string[] Paths = ["$.a", "$.a", "$.a", "$.b", "$.b", "$.a.b", "$.b[1]", "$"];
+    private static readonly string[] ListPaths = ["$.a[*]", "$.b[*]", "$.b[*].a"];
+
+    /// <summary>A run keeps to some of the values, so that equal ones are common.</summary>
+    private readonly string[] _scalars = random.GetItems<string>(
+        [.. Numbers, .. Times, .. Texts, "null", "true", "false"],
+        random.Next(4, 30)
+    );
+
+    public T Any<T>(params T[] items) => items[random.Next(items.Length)];
+
+    /// <summary>Some are no JSON.</summary>
+    public string Document()
+    {
+        var whole = Object(2);
+        return random.Next(24) switch
+        {
+            0 => whole[..random.Next(whole.Length)],
+            1 => $" {Value(2)}\n",
+            2 => $"{{\"a\":[{string.Concat(Enumerable.Repeat("3,", QueryLimits.MaxIndexedElements))}{Any(_scalars)}]}}",
+            _ => whole,
+        };
+    }
+
+    /// <summary>The members of a field, without braces.</summary>
+    public string Field(bool isList)
+    {
+        var isTime = random.Next(6) == 0;
+        return $"\"path\":\"{Any(isList ? ListPaths : Paths)}\""
+            + (isTime ? ",\"as\":\"time\"" : "")
+            + (random.Next(4) == 0 ? $",\"default\":{Any(isTime ? Times : _scalars)}" : "");
+    }
+
+    public string Comparison(string field, bool isEqual)
+    {
+        var tests = Enumerable.Range(0, random.Next(1, 3)).Select(_ => Test(field, isEqual));
+        return $"{{{field},{string.Join(',', tests.DistinctBy(test => test.Split(':')[0]))}}}";
+    }
+
+    public string Condition(int depth) =>
+        random.Next(depth == 0 ? 1 : 4) switch
+        {
+            2 => $$"""{"not":{{Condition(depth - 1)}}}""",
+            3 => $$"""{"{{Any("and", "or")}}":[{{Several(3, () => Condition(depth - 1))}}]}""",
+            _ => Comparison(Field(random.Next(4) == 0), isEqual: false),
+        };
+
+    private static string[] Quote(params string[] texts) => Array.ConvertAll(texts, text => $"\"{text}\"");
+
+    private string Test(string field, bool isEqual)
+    {
+        var isTime = field.Contains("\"as\"", StringComparison.Ordinal);
+        var values = isTime ? [.. Times, "null"] : _scalars;
+        var word = isEqual ? "eq" : Any("eq", "ne", "in", "lt", "lte", "gt", "gte", isTime ? "gt" : "startsWith");
+        var operand = word switch
+        {
+            "eq" or "ne" => random.Next(4) == 0 ? "null" : Any(values),
+            "in" => $"[{Several(5, () => Any(values))}]",
+            "startsWith" => Any(Texts),
+            _ => Any([.. values.Where(value => !char.IsAsciiLetter(value[0])).DefaultIfEmpty("1")]),
+        };
+        return $"\"{word}\":{operand}";
+    }
+
+    private string Several(int most, Func<string> draw) =>
+        string.Join(Any(",", " ,\t"), Enumerable.Range(0, random.Next(most + 1)).Select(_ => draw()));
+
+    private string Object(int depth) => $"{{{Any("", " ")}{Several(6, () => Member(depth - 1))}}}";
+
+    private string Member(int depth) => $"\"{Any("a", "b", "b", "\\u0061", "ab")}\"{Any(":", " : ")}{Value(depth)}";
+
+    private string Value(int depth) =>
+        random.Next(depth < 0 ? 1 : 8) switch
+        {
+            5 => Object(depth),
+            6 or 7 => $"[{Several(4, () => Value(depth - 1))}{Any("", " ")}]",
+            _ => Any(_scalars),
+        };
+}
