@@ -87,12 +87,14 @@ one=$(address_of auction1)/lots/vase two=$(address_of auction2)/lots/vase
 bid() { ask --retry 60 --retry-delay 1 -X POST "$1/bids?bidder=$2&amount=$3"; }
 ask --fail -X PUT "$one?seconds=60"
 expect "the first bid" '"accepted"' "$(bid "$one" ann 10)"
+expect "the open lots" '["vase"]' "$(ask "${two%/vase}")"
 crash auction1
 expect "a bid after the crash" '"accepted"' "$(bid "$two" bob 20)"
 expect "a lower bid" '"bid more than 20"' "$(bid "$two" ann 15)"
 await auction2 'lot/vase is closed'
 [[ $(ask "$two") == *'"ann","amount":10'*'"winner":"bob"'* ]] || fail "the lot has the wrong bids or winner"
 expect "the states in its history" 4 "$(ask "$two/history" | grep -o '"eTag"' | wc -l)"
+expect "the open lots in the end" '[]' "$(ask "${two%/vase}")"
 stop auction2
 stop database
 

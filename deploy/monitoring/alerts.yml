@@ -188,3 +188,12 @@ groups:
         annotations:
           summary: "{{ $labels.loop }} keeps failing on {{ $labels.instance }}"
           description: See docs/operations/monitoring.md#alerts
+
+      # The series moves to another node with the leader of the index.
+      - alert: GrainDbIndexBehind
+        expr: max by (job, keyspace, index) (graindb_index_lag_seconds) > 5
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Index {{ $labels.index }} of {{ $labels.keyspace }} is {{ $value }} s behind"
+          description: See docs/queries.md#what-an-index-costs

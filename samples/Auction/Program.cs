@@ -26,6 +26,11 @@ app.MapPost("/lots/{id}/bids", async (string id, string bidder, int amount) =>
         : Results.Ok("accepted")
 );
 
+// The open lots. This activates no grain.
+app.MapGet("/lots", (IGrainStateQueries states) =>
+    states.Query<ILot, LotState>("lot").Where(lot => !lot.IsClosed).Select(found => found.Id.Key.ToString())
+);
+
 app.MapGet("/lots/{id}", (string id) => grains.GetGrain<ILot>(id).GetAsync());
 
 app.MapGet("/lots/{id}/history", (string id, IGrainStateHistory history) =>

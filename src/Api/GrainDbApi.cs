@@ -15,6 +15,7 @@ using GrainDb.Api.Keyspaces;
 using GrainDb.Api.Leases;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Orders;
+using GrainDb.Api.Queries;
 using GrainDb.Api.Ranges;
 using GrainDb.Api.Recovery;
 using GrainDb.Api.Regions;
@@ -32,6 +33,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
@@ -227,6 +229,13 @@ public static class GrainDbApi
                 );
         if (services.GetService<ILeaseDirectory>() is { } directory)
             new LeaseDirectoryApi(directory).Map(routes.Needing(Permission.Reader, Permission.Operator));
+        if (services.GetService<IQueries>() is { } queries)
+            new QueryApi(queries, services.GetRequiredService<TimeProvider>()).Map(
+                forClients,
+                services.GetRequiredService<Operations>()
+            );
+        if (services.GetService<IIndexes>() is { } indexes)
+            new IndexesApi(indexes).Map(routes.Needing(Permission.ScopedReader, Permission.Operator));
         if (services.GetService<IRegions>() is { } regions)
             new RegionsApi(regions).Map(routes.Needing(Permission.Reader, Permission.Operator));
         if (services.GetService<IApiKeyStore>() is { } keys)

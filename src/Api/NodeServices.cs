@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
@@ -29,6 +30,8 @@ internal static class NodeServices
         typeof(ISagaStore),
         typeof(ILeaseStore),
         typeof(ILeaseDirectory),
+        typeof(IQueries),
+        typeof(IIndexes),
         typeof(IOrderStore),
         typeof(IChangeFeed),
         typeof(IKeyspaceCatalog),

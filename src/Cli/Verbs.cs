@@ -7,6 +7,7 @@ using GrainDb.Cli.Data;
 using GrainDb.Cli.Files;
 using GrainDb.Cli.Leases;
 using GrainDb.Cli.Printing;
+using GrainDb.Cli.Queries;
 using GrainDb.Cli.Running;
 using GrainDb.Cli.Sagas;
 
@@ -87,6 +88,13 @@ public static class Verbs
             new DeleteVerb(),
             new ScanVerb(),
             new CountVerb(),
+            new QueryVerb(),
+            new Command("index", "Manage the indexes that speed up queries.\nExample: graindb index list")
+            {
+                new CreateIndexVerb(),
+                new ListIndexesVerb(),
+                new DeleteIndexVerb(),
+            },
             new ImportVerb(),
             new ExportVerb(),
             new WatchVerb(),

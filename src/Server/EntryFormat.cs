@@ -3,6 +3,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Values;
 using GrainDb.Shared;
+using GrainDb.Shared.Queries;
 using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
@@ -16,7 +17,10 @@ internal sealed class EntryFormat<T>(string mediaType, Func<T, byte[]> encode, F
     /// <summary>Name of the keyspace, for errors.</summary>
     private string Keyspace { get; init; } = "";
 
-    public EntryFormat<T> In(string keyspace) => new(mediaType, encode, decode) { Keyspace = keyspace };
+    /// <summary>For queries; null unless the values are typed JSON.</summary>
+    public ValueShape? Shape { get; init; }
+
+    public EntryFormat<T> In(string keyspace) => new(mediaType, encode, decode) { Keyspace = keyspace, Shape = Shape };
 
     /// <exception cref="GrainDbException">The time to live is out of bounds.</exception>
     public KeyWrite Put(string key, T value, TimeSpan? ttl)

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Transactions;
 using GrainDb.Server.Leasing;
 using GrainDb.Shared;
 using GrainDb.Shared.Leasing;
+using GrainDb.Shared.Queries;
 using GrainDb.Shared.Values;
 
 namespace GrainDb.Server;
@@ -44,6 +45,9 @@ public sealed class LocalDatabase
             _node,
             name,
             new("application/json", value => ValueJson.Write(value, type), stored => ValueJson.Read(stored.Span, type))
+            {
+                Shape = new SystemJsonShape(type, mayLackAny: false),
+            }
         );
     }
 

@@ -102,6 +102,17 @@ public sealed partial class LocalKeyspace<T>
         CancellationToken cancellationToken = default
     )
     {
+        var (page, next) = await ScanRowsAsync(range, limit, cursor, cancellationToken);
+        return new([.. page.Items.Select(Format.Read)], next, page.ReadTimestamp);
+    }
+
+    internal async Task<(ScanResult Page, string? Cursor)> ScanRowsAsync(
+        LocalKeyRange range,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    )
+    {
         ArgumentNullException.ThrowIfNull(range);
         if (limit is < 1 or > KeyLimits.MaxScanLimit)
             throw Invalid($"the limit is {limit}; it must be from 1 to {KeyLimits.MaxScanLimit}");
@@ -111,7 +122,7 @@ public sealed partial class LocalKeyspace<T>
             query = query with { AsOf = position.ReadTimestamp, ResumeKey = position.ResumeKey };
         var page = await ReadPageAsync(query, cancellationToken);
         var next = page.ResumeKey is { } resume ? new ScanCursor(hash, page.ReadTimestamp, resume).Format() : null;
-        return new([.. page.Items.Select(Format.Read)], next, page.ReadTimestamp);
+        return (page, next);
     }
 
     /// <summary>Reads keys in their order, without their values, from one snapshot.</summary>

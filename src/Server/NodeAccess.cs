@@ -5,6 +5,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Shared;
@@ -42,6 +43,9 @@ internal sealed class NodeAccess(
     public IClusterView Cluster => cluster;
 
     public ILeaseStore Leases => services.GetRequiredService<ILeaseStore>();
+
+    public NodeQueries Queries =>
+        new(this, services.GetRequiredService<IQueries>(), services.GetRequiredService<IIndexes>());
 
     public IChangeFeed Changes => services.GetRequiredService<IChangeFeed>();
 

@@ -449,6 +449,34 @@ internal static class ErrorTable
             "It was not renewed in time, somebody ended it, or it never existed. It never lives again, "
                 + "and its keys are deleted. Stop the work that it protected, and get a new lease."
         ),
+        NotApplied(
+            ErrorCode.IndexExists,
+            "index_exists",
+            409,
+            "The index exists with another definition",
+            "A definition never changes. Create an index with another name, and then delete this one."
+        ),
+        NotApplied(
+            ErrorCode.IndexNotFound,
+            "index_not_found",
+            404,
+            "No such index",
+            "GET /v1/keyspaces/{name}/indexes lists the indexes."
+        ),
+        NotApplied(
+            ErrorCode.IndexNeeded,
+            "index_needed",
+            400,
+            "The order needs an index",
+            "Only an index gives a query its order. The detail has a definition that fits."
+        ),
+        NotApplied(
+            ErrorCode.IndexNotReady,
+            "index_not_ready",
+            503,
+            "The index is not ready",
+            "It is being built, or has not caught up in time. Retry later, or leave out orderBy."
+        ),
     ];
 
     private static readonly ErrorRow[] ByCode = Index();

@@ -16,6 +16,18 @@ internal static class ScanAnswers
             ? WriteLinesAsync(context, result, cursor, keysOnly, exact)
             : WriteObjectAsync(context, result, cursor, keysOnly, exact);
 
+    public static async ValueTask WriteItemsAsync(PacedJsonWriter writer, ScanResult result, bool keysOnly, bool exact)
+    {
+        writer.Json.WriteStartArray("items"u8);
+        foreach (var item in result.Items)
+        {
+            WriteItem(writer.Json, item, keysOnly, exact);
+            await writer.PaceAsync();
+        }
+
+        writer.Json.WriteEndArray();
+    }
+
     /// <summary>Writes one row. A transaction's own write has no version yet.</summary>
     public static void WriteItem(Utf8JsonWriter writer, ScanItem item, bool keysOnly, bool exact)
     {
@@ -57,14 +69,7 @@ internal static class ScanAnswers
         context.Response.ContentType = "application/json";
         await using var writer = new PacedJsonWriter(context);
         writer.Json.WriteStartObject();
-        writer.Json.WriteStartArray("items"u8);
-        foreach (var item in result.Items)
-        {
-            WriteItem(writer.Json, item, keysOnly, exact);
-            await writer.PaceAsync();
-        }
-
-        writer.Json.WriteEndArray();
+        await WriteItemsAsync(writer, result, keysOnly, exact);
         if (cursor is not null)
             writer.Json.WriteString("cursor"u8, cursor);
         writer.Json.WriteString("readTimestamp"u8, result.ReadTimestamp.ToString());

@@ -93,6 +93,6 @@ internal sealed record ScanCursor(ulong QueryHash, Timestamp ReadTimestamp, byte
         hash.AppendData(bytes);
     }
 
-    private static GrainDbException Malformed() =>
+    public static GrainDbException Malformed() =>
         BadInput.Request("The cursor is invalid; use the cursor of the previous page.");
 }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Values;
 using GrainDb.Shared;
 using Microsoft.AspNetCore.Http;
 
@@ -58,17 +59,6 @@ internal static class JsonBody
         }
     }
 
-    /// <summary>
-    /// Whether a media type is JSON: <c>application/json</c> or any <c>+json</c>, with or without parameters.
-    /// </summary>
-    public static bool IsJson(ReadOnlySpan<char> mediaType)
-    {
-        var semicolon = mediaType.IndexOf(';');
-        var essence = (semicolon < 0 ? mediaType : mediaType[..semicolon]).Trim();
-        return essence.Equals("application/json", StringComparison.OrdinalIgnoreCase)
-            || essence.EndsWith("+json", StringComparison.OrdinalIgnoreCase);
-    }
-
     /// <summary><c>curl</c> sends a file as it was saved. Text can be longer in UTF-8 than it was in UTF-16.</summary>
     private static byte[] ToUtf8(byte[] body, int limit)
     {
@@ -85,7 +75,7 @@ internal static class JsonBody
     // preflight request, and a node on loopback must not act on them.
     private static void RequireJson(string? contentType)
     {
-        if (!string.IsNullOrEmpty(contentType) && !IsJson(contentType))
+        if (!string.IsNullOrEmpty(contentType) && !StoredJson.IsMediaType(contentType))
             throw BadInput.Of(
                 ErrorCode.UnsupportedMediaType,
                 $"The body is '{QueryParameters.Shorten(contentType)}'; it must be application/json."

@@ -11,25 +11,17 @@ namespace GrainDb.Api.Requests;
 /// <summary>
 /// Writes keys and values in JSON. A key is <c>key</c> if it is UTF-8, else <c>key64</c>; it is both if it is text that
 /// a URL path cannot contain. A value is <c>json</c> if its media type is JSON and it is one JSON document of at most
-/// <see cref="MaxJsonDepth"/> levels. Else it is <c>value</c> if it is UTF-8, or <c>value64</c>. Clients can restore
-/// the exact bytes from each form, except that line breaks between the tokens of <c>json</c> become spaces, so that a
-/// row of ndjson stays on one line.
+/// <see cref="StoredJson.MaxDepth"/> levels. Else it is <c>value</c> if it is UTF-8, or <c>value64</c>. Clients
+/// can restore the exact bytes from each form, except that line breaks between the tokens of <c>json</c> become spaces,
+/// so that a row of ndjson stays on one line.
 /// </summary>
 internal static class JsonValues
 {
-    /// <summary>
-    /// Deeper documents are written as text, because common parsers accept only 64 levels, including those around the
-    /// value.
-    /// </summary>
-    public const int MaxJsonDepth = 56;
-
     public static readonly JsonWriterOptions WriterOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         SkipValidation = true,
     };
-
-    private static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = MaxJsonDepth };
 
     public static void WriteKey(Utf8JsonWriter writer, ReadOnlySpan<byte> key)
     {
@@ -56,7 +48,7 @@ internal static class JsonValues
         {
             WriteBase64(writer, "value64"u8, value);
         }
-        else if (!exact && JsonBody.IsJson(contentType) && IsDocument(value))
+        else if (!exact && StoredJson.IsMediaType(contentType) && StoredJson.IsDocument(value))
         {
             writer.WritePropertyName("json"u8);
             WriteOnOneLine(writer, value);
@@ -90,7 +82,7 @@ internal static class JsonValues
     /// <returns>False if they are not, or are nested too deep. Nothing is written then.</returns>
     public static bool TryWriteDocument(Utf8JsonWriter writer, ReadOnlySpan<byte> value)
     {
-        if (!Utf8.IsValid(value) || !IsDocument(value))
+        if (!StoredJson.IsDocument(value))
             return false;
         WriteOnOneLine(writer, value);
         return true;
@@ -109,24 +101,6 @@ internal static class JsonValues
             JsonText.Write(writer, name, utf8);
         else
             writer.WriteString(name, utf8);
-    }
-
-    private static bool IsDocument(ReadOnlySpan<byte> value)
-    {
-        var reader = new Utf8JsonReader(value, ReaderOptions);
-        try
-        {
-            while (reader.Read())
-            {
-                // reading to the end checks the document
-            }
-
-            return true;
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
     }
 
     private static void WriteOnOneLine(Utf8JsonWriter writer, ReadOnlySpan<byte> document)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
 
@@ -27,7 +28,10 @@ internal sealed class CountVerb : KeyspaceVerb
     {
         var range = KeyRange.Prefix(ToKey(context, context.Get(_prefix)));
         var count = await Keyspace(context).CountAsync(range, context.Get(_asOf), cancellationToken);
-        context.Output.Result(new { count }, count.ToString(CultureInfo.InvariantCulture));
+        Print(context.Output, count);
         return ExitCode.Success;
     }
+
+    public static void Print(Output output, long count) =>
+        output.Result(new { count }, count.ToString(CultureInfo.InvariantCulture));
 }

@@ -25,6 +25,12 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
     /// <summary>The snapshot; null before the first page.</summary>
     public string? ReadTimestamp { get; private set; }
 
+    public static Row ToRow(RowDocument row, bool keysOnly) =>
+        new(row.ReadKey(), keysOnly ? default(Blob?) : row.ReadValue(), row.ExpiresAt, row.Version)
+        {
+            LeaseDigest = row.LeaseDigest,
+        };
+
     public IAsyncEnumerable<Row> ReadAsync(CancellationToken cancellationToken) =>
         Limit is { } limit ? ReadAllAsync(cancellationToken).Take(limit) : ReadAllAsync(cancellationToken);
 
@@ -42,15 +48,7 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
             var page = (await connection.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
             (cursor, ReadTimestamp) = (page.Cursor, page.ReadTimestamp);
             foreach (var row in page.Items)
-                yield return new Row(
-                    row.ReadKey(),
-                    KeysOnly ? default(Blob?) : row.ReadValue(),
-                    row.ExpiresAt,
-                    row.Version
-                )
-                {
-                    LeaseDigest = row.LeaseDigest,
-                };
+                yield return ToRow(row, KeysOnly);
         } while (cursor is not null);
     }
 }

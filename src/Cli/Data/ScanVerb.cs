@@ -42,18 +42,27 @@ internal sealed class ScanVerb : KeyspaceVerb
             Limit = context.Get(_limit),
             KeysOnly = context.Get(_keysOnly),
         };
-        using var table = context.Output.Table("KEY", "VERSION", "EXPIRES", "VALUE");
-        await foreach (var row in scan.ReadAsync(cancellationToken))
+        await PrintAsync(context.Output, scan.ReadAsync(cancellationToken), scan.KeysOnly, cancellationToken);
+        return ExitCode.Success;
+    }
+
+    public static async Task PrintAsync(
+        Output output,
+        IAsyncEnumerable<Row> rows,
+        bool keysOnly,
+        CancellationToken cancellationToken
+    )
+    {
+        using var table = output.Table("KEY", "VERSION", "EXPIRES", "VALUE");
+        await foreach (var row in rows.WithCancellation(cancellationToken))
         {
-            if (context.Output.IsJson)
-                row.PrintJson(context.Output);
-            else if (scan.KeysOnly)
-                context.Output.Line(Shown.Key(row.Key.Bytes));
+            if (output.IsJson)
+                row.PrintJson(output);
+            else if (keysOnly)
+                output.Line(Shown.Key(row.Key.Bytes));
             else
                 table.Add(Shown.Key(row.Key.Bytes), row.Version!, row.ShownExpiry, row.ShownValue);
         }
-
-        return ExitCode.Success;
     }
 
     private KeyRange ReadRange(VerbContext context)

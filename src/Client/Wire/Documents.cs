@@ -28,6 +28,12 @@ internal sealed record ListedKeyspace(string Name, string? Conflict, bool System
 /// <summary>A page of a scan.</summary>
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 
+/// <summary>A page of a query.</summary>
+internal sealed record QueryPage(List<RowDocument>? Items, long Count, string? Cursor, string ReadTimestamp);
+
+/// <summary>An index.</summary>
+internal sealed record IndexDocument(string State);
+
 /// <summary>The keys that one request counted.</summary>
 internal sealed record CountPage(long Count, string? Cursor);
 
@@ -130,6 +136,8 @@ internal readonly record struct RangeStart(long Id, string Start64, bool Leads);
 [JsonSerializable(typeof(KeyspaceDocument))]
 [JsonSerializable(typeof(KeyspaceList))]
 [JsonSerializable(typeof(ScanPage))]
+[JsonSerializable(typeof(QueryPage))]
+[JsonSerializable(typeof(IndexDocument))]
 [JsonSerializable(typeof(CountPage))]
 [JsonSerializable(typeof(DeletedPage))]
 [JsonSerializable(typeof(HistoryPage))]

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using GrainDb.Shared.Queries;
 using GrainDb.Shared.Values;
 
 namespace GrainDb.Client.Wire;
@@ -11,6 +12,9 @@ internal abstract class ValueFormat<T>
     /// Whether a value shows the white space of its JSON, so that reads must ask for the stored bytes.
     /// </summary>
     public virtual bool IsExact => false;
+
+    /// <summary>For queries; null unless the values are typed JSON.</summary>
+    public virtual ValueShape? Shape => null;
 
     /// <summary>Returns the value as bytes with their media type.</summary>
     public abstract Blob Write(T value);
@@ -74,6 +78,8 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 /// <summary>Values as JSON.</summary>
 internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
 {
+    public override ValueShape Shape => new SystemJsonShape(type, mayLackAny: false);
+
     public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");
 
     public override T Read(Blob stored) => ValueJson.Read(stored.Bytes.Span, type);

@@ -49,11 +49,13 @@ internal static class ProviderServices
         Add<IGrainStorage>(Get<GrainDbGrainStorage>);
         Add<IGrainStateMigration>(Get<StateMigration>);
         Add<IGrainStateHistory>(host => new StateHistory(Get<StateFormat>(host)));
+        Add<IGrainStateQueries>(host => new StateQueries(Get<StateFormat>(host), host));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get<GrainDbGrainStorage>);
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services
                 .AddSingleton(Get<IGrainStorage>)
                 .AddSingleton(Get<IGrainStateHistory>)
+                .AddSingleton(Get<IGrainStateQueries>)
                 .AddSingleton(Get<IGrainStateMigration>);
         return services.AddOptions<GrainDbStorageOptions>(name);
 

@@ -9,11 +9,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
     private const int PageRows = 1000;
 
     public Task CreateKeyspaceAsync(string keyspace, TimeSpan retention, CancellationToken cancellationToken) =>
-        CallAsync(async () =>
-        {
-            await client.CreateKeyspaceWithRetentionAsync(keyspace, retention, cancellationToken);
-            return true;
-        });
+        CallAsync(() => client.CreateKeyspaceWithRetentionAsync(keyspace, retention, cancellationToken));
 
     public async ValueTask<Row?> GetAsync(
         string keyspace,
@@ -39,15 +35,8 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
         string? cursor = null;
         do
         {
-            var page = await CallAsync(() =>
-                client
-                    .Keyspace(keyspace)
-                    .ScanPageAsync(KeyRange.Between(start, end), PageRows, cursor, cancellationToken)
-            );
-            yield return new(
-                [.. page.Items.Select(entry => new Row(entry.Key.ToString(), entry.Value, entry.Version))],
-                page.ReadTimestamp
-            );
+            var page = await ScanPageAsync(keyspace, KeyRange.Between(start, end), PageRows, cursor, cancellationToken);
+            yield return page;
             cursor = page.Cursor;
         } while (cursor is not null);
     }
@@ -117,6 +106,62 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
         EachAsync(client.Keyspace(keyspace).WatchAsync(prefix, snapshot, cancellationToken))
             .Where(change => !change.IsDeleted)
             .Select(change => new Row(change.Key.ToString(), change.Value, change.Version));
+
+    public Task<RowPage> ScanPageAsync(
+        string keyspace,
+        string prefix,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    ) => ScanPageAsync(keyspace, KeyRange.Prefix(prefix), limit, cursor, cancellationToken);
+
+    public async Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken)
+    {
+        var page = await CallAsync(() =>
+            client
+                .Keyspace(keyspace)
+                .QueryAsync(
+                    query,
+                    row => new Row(row.ReadKey().ToString(), row.ReadValue(), row.Version!),
+                    isExact: false,
+                    cancellationToken
+                )
+        );
+        return new(page.Items, page.ReadTimestamp) { Cursor = page.Cursor, Count = page.Count };
+    }
+
+    public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
+        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, cancellationToken));
+
+    public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
+        CallAsync(() => client.Keyspace(keyspace).DeleteIndexAsync(name, cancellationToken));
+
+    private async Task<RowPage> ScanPageAsync(
+        string keyspace,
+        KeyRange range,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    )
+    {
+        var found = await CallAsync(() =>
+            client.Keyspace(keyspace).ScanPageAsync(range, limit, cursor, cancellationToken)
+        );
+        return new(
+            [.. found.Items.Select(entry => new Row(entry.Key.ToString(), entry.Value, entry.Version))],
+            found.ReadTimestamp
+        )
+        {
+            Cursor = found.Cursor,
+        };
+    }
+
+    private static async Task CallAsync(Func<Task> call) =>
+        await CallAsync(async () =>
+        {
+            await call();
+            return true;
+        });
 
     private static async IAsyncEnumerable<T> EachAsync<T>(IAsyncEnumerable<T> source)
     {

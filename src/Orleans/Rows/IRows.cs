@@ -39,6 +39,22 @@ internal interface IRows
         string snapshot,
         CancellationToken cancellationToken
     );
+
+    Task<RowPage> ScanPageAsync(
+        string keyspace,
+        string prefix,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    );
+
+    /// <summary>Reads a page of a query, given as the JSON of the HTTP API.</summary>
+    Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken);
+
+    /// <summary>Creates an index unless it exists, and waits until it is ready.</summary>
+    Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken);
+
+    Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken);
 }
 
 /// <summary>The database through the node in this silo. It answers only once the silo is active.</summary>

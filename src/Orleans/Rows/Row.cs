@@ -4,7 +4,14 @@ namespace GrainDb.Providers.Rows;
 
 internal sealed record Row(string Key, Blob Value, string Version);
 
-internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot);
+internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot)
+{
+    /// <summary>Gives the next page; null on the last one.</summary>
+    public string? Cursor { get; init; }
+
+    /// <summary>Of a query that counts.</summary>
+    public long Count { get; init; }
+}
 
 /// <param name="Keyspace">The keyspace.</param>
 /// <param name="Key">The key.</param>

@@ -45,6 +45,10 @@ internal static class RowKey
     /// <summary>The first key after all that begin with a prefix, which ends with a slash.</summary>
     public static string EndOf(string prefix) => prefix[..^1] + (char)('/' + 1);
 
+    /// <summary>The bytes of a part; null if it ends with their hash.</summary>
+    public static byte[]? ReadPart(string part) =>
+        part.Contains("%%", StringComparison.Ordinal) ? null : Unescape(part);
+
     public static string Escape(ReadOnlySpan<byte> bytes)
     {
         if (!bytes.ContainsAnyExcept(Plain))

@@ -93,6 +93,35 @@ internal sealed class RowTable
         CancellationToken cancellationToken
     ) => PreparedAsync(Database.HistoryAsync(_keyspace, key, cancellationToken), cancellationToken);
 
+    public async Task<RowPage> ScanPageAsync(
+        string prefix,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    )
+    {
+        await PrepareAsync(cancellationToken);
+        return await Database.ScanPageAsync(_keyspace, prefix, limit, cursor, cancellationToken);
+    }
+
+    public async Task<RowPage> QueryAsync(byte[] query, CancellationToken cancellationToken)
+    {
+        await PrepareAsync(cancellationToken);
+        return await Database.QueryAsync(_keyspace, query, cancellationToken);
+    }
+
+    public async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
+    {
+        await PrepareAsync(cancellationToken);
+        await Database.BuildIndexAsync(_keyspace, name, definition, cancellationToken);
+    }
+
+    public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken)
+    {
+        await PrepareAsync(cancellationToken);
+        await Database.DeleteIndexAsync(_keyspace, name, cancellationToken);
+    }
+
     public IAsyncEnumerable<Row> WatchAsync(string prefix, string snapshot, CancellationToken cancellationToken) =>
         Database.WatchAsync(_keyspace, prefix, snapshot, cancellationToken);
 

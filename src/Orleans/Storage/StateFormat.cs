@@ -3,6 +3,7 @@ using System.IO.Compression;
 using GrainDb.Client;
 using GrainDb.Providers.Rows;
 using GrainDb.Shared;
+using GrainDb.Shared.Queries;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Storage;
@@ -25,6 +26,11 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public RowTable Table => table;
 
+    public bool IsJson => _mediaType == RowJson.MediaType;
+
+    /// <summary>For queries; null unless the serializer is a known one for JSON.</summary>
+    public ValueShape? ShapeOf<T>() => IsJson ? SerializerShapes.Find(serializer, typeof(T)) : null;
+
     public static bool IsState([NotNullWhen(true)] Blob? value) =>
         value is { } stored && stored.MediaType != Cleared.MediaType;
 
@@ -46,7 +52,7 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
     public T? Decode<T>(Blob value)
     {
         // A person has repaired the state in an editor. The bytes of another serializer can look like a mark.
-        if (_mediaType == RowJson.MediaType && JsonEncoding.FindMark(value.Bytes.Span) is not null)
+        if (IsJson && JsonEncoding.FindMark(value.Bytes.Span) is not null)
             return serializer.Deserialize<T>(new BinaryData(JsonEncoding.ToUtf8(value.Bytes.ToArray())));
         if (value.MediaType != Compressed)
             return serializer.Deserialize<T>(value.Bytes);

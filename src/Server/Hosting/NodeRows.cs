@@ -24,15 +24,12 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
     private NodeAccess Node => field ??= services.GetRequiredService<NodeAccess>();
 
     public Task CreateKeyspaceAsync(string keyspace, TimeSpan retention, CancellationToken cancellationToken) =>
-        RunAsync(
-            async () =>
-            {
-                await new LocalDatabase(Node).CreateKeyspaceAsync(
+        ChangeAsync(
+            () =>
+                new LocalDatabase(Node).CreateKeyspaceAsync(
                     new KeyspaceDescriptor { Name = keyspace, Retention = retention },
                     cancellationToken
-                );
-                return true;
-            },
+                ),
             cancellationToken
         );
 
@@ -82,10 +79,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                     cancellationToken
                 )
             );
-            yield return new(
-                [.. page.Items.Select(item => ToRow(item.Key, item.Value, item.ContentType, item.Version))],
-                page.ReadTimestamp.ToString()
-            );
+            yield return new([.. page.Items.Select(ToRow)], page.ReadTimestamp.ToString());
             query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
         } while (query.ResumeKey is not null);
     }
@@ -180,6 +174,45 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         }
     }
 
+    public Task<RowPage> ScanPageAsync(
+        string keyspace,
+        string prefix,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync(
+            async () =>
+            {
+                var (page, next) = await new LocalDatabase(Node)
+                    .Keyspace(keyspace)
+                    .ScanRowsAsync(LocalKeyRange.Prefix(prefix), limit, cursor, cancellationToken);
+                return new RowPage([.. page.Items.Select(ToRow)], page.ReadTimestamp.ToString()) { Cursor = next };
+            },
+            cancellationToken
+        );
+
+    public Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken) =>
+        RunAsync(
+            async () =>
+            {
+                var page = await Node.Queries.ReadAsync(keyspace, query, ToRow, cancellationToken);
+                return new RowPage(page.Items, page.ReadTimestamp) { Cursor = page.Cursor, Count = page.Count };
+            },
+            cancellationToken
+        );
+
+    public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            () => Node.Queries.BuildIndexAsync(keyspace, name, definition, cancellationToken),
+            cancellationToken
+        );
+
+    public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
+        ChangeAsync(() => Node.Queries.DeleteIndexAsync(keyspace, name, cancellationToken), cancellationToken);
+
+    private static Row ToRow(ScanItem item) => ToRow(item.Key, item.Value, item.ContentType, item.Version);
+
     private static Timestamp Parse(string version) => new((ulong)RowVersion.ToNumber(version));
 
     private static Row ToRow(
@@ -246,6 +279,16 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                 return unknown ?? result;
         }
     }
+
+    private async Task ChangeAsync(Func<Task> change, CancellationToken cancellationToken) =>
+        await RunAsync(
+            async () =>
+            {
+                await change();
+                return true;
+            },
+            cancellationToken
+        );
 
     private async Task<T> RunAsync<T>(Func<ValueTask<T>> call, CancellationToken cancellationToken)
     {

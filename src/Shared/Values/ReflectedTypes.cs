@@ -15,7 +15,7 @@ namespace GrainDb.Shared.Values;
 /// </param>
 [RequiresUnreferencedCode(ValueJson.NeedsReflection)]
 [RequiresDynamicCode(ValueJson.NeedsReflection)]
-internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, ValueJson.IReadBack
+internal sealed class ReflectedTypes(bool isTrial) : IJsonTypeInfoResolver, ValueJson.IReflected
 {
     private static readonly DefaultJsonTypeInfoResolver Default = new();
     private static readonly JsonSerializerOptions Trial = CreateOptions(isTrial: true);

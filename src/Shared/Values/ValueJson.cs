@@ -23,7 +23,7 @@ internal static class ValueJson
     public static byte[] Write<T>(T value, JsonTypeInfo<T> type)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        if (type.Options.TypeInfoResolver is IReadBack reflected)
+        if (type.Options.TypeInfoResolver is IReflected reflected)
             reflected.ReadBack(json, typeof(T));
         else if (json.AsSpan().IndexOf("{}"u8) >= 0)
             EmptyTuples.Refuse(value, type);
@@ -64,9 +64,12 @@ internal static class ValueJson
             : type.Name;
 
     /// <summary>Lets trimming remove the code that uses reflection from programs that do not ask for it.</summary>
-    internal interface IReadBack
+    internal interface IReflected
     {
         /// <exception cref="NotSupportedException">A read would fail, or miss a part of the value.</exception>
         void ReadBack(ReadOnlySpan<byte> json, Type type);
+
+        /// <summary>Describes the members or elements of a type, without our converters.</summary>
+        JsonTypeInfo Describe(Type type, JsonSerializerOptions options);
     }
 }

@@ -33,7 +33,9 @@ public sealed class JsonValuesTests
     [Fact]
     public void Documents_that_are_too_deep_travel_as_text()
     {
-        var deepest = new string('[', JsonValues.MaxJsonDepth) + new string(']', JsonValues.MaxJsonDepth);
+        var deepest =
+            new string('[', Interfaces.Values.StoredJson.MaxDepth)
+            + new string(']', Interfaces.Values.StoredJson.MaxDepth);
         Assert.True(Write("application/json", Encoding.UTF8.GetBytes(deepest)).TryGetProperty("json", out _));
         Assert.True(Write("application/json", Encoding.UTF8.GetBytes($"[{deepest}]")).TryGetProperty("value", out _));
     }

@@ -65,6 +65,7 @@ public sealed class RealNodeContractTests : IDisposable
         await UseEventualKeysAsync();
         await UseTransactionsAsync();
         await UseLeasesAsync();
+        await UseQueriesAsync();
         await UseSagasAsync();
         await OperateAsync();
         foreach (
@@ -145,6 +146,16 @@ public sealed class RealNodeContractTests : IDisposable
             await SendAsync($"POST {transaction}/{end}");
             await SendAsync($"GET {transaction}");
         }
+    }
+
+    private async Task UseQueriesAsync()
+    {
+        await SendAsync("PUT /v1/keyspaces/s/indexes/i", """{"suffix":"k","fields":[{"path":"$.n","default":0}]}""");
+        await SendAsync("POST /v1/query/s", """{"limit":1,"where":{"not":{"or":[{"path":"$.x","in":[1,"a"]}]}}}""");
+        await SendAsync("POST /v1/query/s", """{"count":true}""");
+        await SendAsync("GET /v1/keyspaces/s/indexes");
+        await SendAsync("GET /v1/keyspaces/s/indexes/i");
+        await SendAsync("DELETE /v1/keyspaces/s/indexes/i");
     }
 
     private async Task UseLeasesAsync()

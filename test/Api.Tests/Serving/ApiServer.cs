@@ -13,6 +13,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Orders;
+using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Sagas;
@@ -123,6 +124,7 @@ internal sealed class ApiServer : IAsyncDisposable
         builder.Services.AddSingleton<IClusterTopology>(new FakeTopology());
         builder.Services.AddSingleton<ILeaseStore, FakeLeases>();
         builder.Services.AddSingleton<ILeaseDirectory, FakeLeaseDirectory>();
+        builder.Services.AddSingleton<IQueries, FakeQueries>().AddSingleton<IIndexes, FakeQueries>();
         builder.Services.AddSingleton<IRegions, FakeRegions>();
         builder.Services.AddSingleton<IApiKeyStore, FakeAccess>().AddSingleton<IAuditLog, FakeAccess>();
         builder.Services.AddSingleton<IBackups>(new FakeBackups());

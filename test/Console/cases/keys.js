@@ -27,6 +27,23 @@ export function keyCases() {
         }
     });
 
+    scenario('a filter finds keys by their values, and an index shows its lag', { role: 'reader' }, async tab => {
+        const index = '/v1/keyspaces/shop/indexes/by-price';
+        await cluster.call('PUT', index, { prefix: 'prices/', fields: [{ path: '$.price' }, { path: '$.<em>' }] });
+        await until(async () => (await cluster.call('GET', index)).state === 'ready');
+        await tab.visit('keys', { keyspace: 'shop', prefix: 'prices/' });
+        await tab.sees('$.price, $.<em>', 'Indexes');
+        await tab.sees('ready', 'Indexes');
+        await tab.page.getByLabel('Filter').fill('$.price = "990.00" and $.none != "a and b"');
+        await tab.button('Search by prefix').click();
+        await tab.sees('read 1 value by the index by-price', 'Matches');
+        await tab.link('prices/apple').click();
+        await tab.sees('"price": "990.00"', 'Value');
+        await tab.visit('keys', { keyspace: 'shop', where: '$.price = high' });
+        await tab.sees('Text needs double quotes', 'Matches');
+        await cluster.call('DELETE', index);
+    });
+
     scenario('a search leads to a value, its versions and its past', { role: 'reader' }, async tab => {
         await tab.visit('keys', { keyspace: 'shop' });
         await tab.page.getByLabel('Key or prefix').fill('prices/a');

@@ -74,4 +74,21 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
         string snapshot,
         CancellationToken cancellationToken
     ) => real.WatchAsync(keyspace, prefix, snapshot, cancellationToken);
+
+    public Task<RowPage> ScanPageAsync(
+        string keyspace,
+        string prefix,
+        int limit,
+        string? cursor,
+        CancellationToken cancellationToken
+    ) => real.ScanPageAsync(keyspace, prefix, limit, cursor, cancellationToken);
+
+    public Task<RowPage> QueryAsync(string keyspace, byte[] query, CancellationToken cancellationToken) =>
+        real.QueryAsync(keyspace, query, cancellationToken);
+
+    public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
+        real.BuildIndexAsync(keyspace, name, definition, cancellationToken);
+
+    public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
+        real.DeleteIndexAsync(keyspace, name, cancellationToken);
 }

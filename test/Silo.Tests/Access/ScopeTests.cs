@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Keys;
+using GrainDb.Client;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -27,6 +28,7 @@ public sealed class ScopeTests(ClosedServer server)
     [InlineData("GET /v1/history/sorted/@k", null, 200)]
     [InlineData("GET /v1/kv/sorted?prefix=@", null, 200)]
     [InlineData("GET /v1/kv/sorted?start=a/&end=@z", null, 200)]
+    [InlineData("POST /v1/query/hashed", "{'prefix':'@'}", 200)]
     [InlineData("GET /v1/count/sorted?prefix=@", null, 200)]
     [InlineData("POST /v1/delete/sorted?prefix=@none", null, 200)]
     [InlineData("POST /v1/delete/sorted?start=a/y&end=@z", null, 200)]
@@ -55,6 +57,38 @@ public sealed class ScopeTests(ClosedServer server)
             );
             Assert.True(reply.Status == expected, $"'{prefix}': {reply.Status} {reply.Text}");
         }
+    }
+
+    [Fact]
+    public async Task A_key_neither_sees_nor_uses_an_index_beyond_its_scopes()
+    {
+        const string Indexes = "/v1/keyspaces/hashed/indexes",
+            Query = "POST /v1/query/hashed";
+        var secret = await server.CreateAsync("writer", Scopes);
+        await server.SendAsync(server.Admin, $"PUT {Indexes}/wide", "{'fields':[{'path':'$.n'}]}");
+        await server.SendAsync(server.Admin, $"PUT {Indexes}/own", "{'prefix':'a/','fields':[{'path':'$.m'}]}");
+        foreach (var number in Enumerable.Range(0, 2))
+            await server.SendAsync(secret, $"PUT /v1/kv/hashed/a/q{number}", "1");
+
+        Assert.Equal(
+            "own",
+            (string?)
+                Assert.Single((await server.SendAsync(secret, $"GET {Indexes}")).Json["indexes"]!.AsArray())!["name"]
+        );
+        Assert.Equal(404, (await server.SendAsync(secret, $"GET {Indexes}/wide")).Status);
+        Assert.Equal(
+            "index_needed",
+            (string?)(await server.SendAsync(secret, Query, "{'prefix':'a/','orderBy':{'path':'$.n'}}")).Json["code"]
+        );
+        var first = (await server.SendAsync(secret, Query, "{'prefix':'a/q','limit':1}")).Json;
+        var next = $"{{'prefix':'a/q','cursor':'{first["cursor"]}'}}";
+        Assert.Equal(1, (int?)(await server.SendAsync(secret, Query, next)).Json["examined"]);
+        Assert.Equal(400, (await server.SendAsync(server.Admin, Query, next)).Status); // it is sealed
+
+        foreach (
+            var made in (string[])[$"{Indexes}/wide", $"{Indexes}/own", "/v1/kv/hashed/a/q0", "/v1/kv/hashed/a/q1"]
+        )
+            await server.SendAsync(server.Admin, $"DELETE {made}");
     }
 
     [Fact]

@@ -3,6 +3,8 @@ import { h } from '../base/dom.js';
 import { go, link } from '../base/route.js';
 import { card, empty, field, form, heading, loaded, tabs, text } from '../base/widgets.js';
 import { entryCards } from './entry.js';
+import { indexesCard } from './indexes.js';
+import { matchesCard } from './matches.js';
 import { watchKeyspaces } from './store.js';
 import { treeCard } from './tree.js';
 
@@ -32,23 +34,27 @@ const browser = (description, parameters) => [
     searchForm(description.family === 'strong', parameters),
     h(
         'div.browser',
-        treeCard(description, parameters),
+        parameters.where ? matchesCard(parameters) : treeCard(description, parameters),
         parameters.key
             ? h('div.stack.chosen', entryCards(description, parameters))
             : card('Value', empty('Choose a key, or type its name above.')),
     ),
+    description.family === 'strong' && indexesCard(parameters.keyspace),
 ];
 
-function searchForm(isStrong, { keyspace, key, prefix, asOf }) {
-    function search({ typed, moment, wants }) {
+function searchForm(isStrong, { keyspace, key, prefix, where, asOf }) {
+    function search({ typed, filter, moment, wants }) {
         const target =
-            wants === 'prefix' ? { prefix: typed } : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
+            wants === 'prefix' || filter?.trim()
+                ? { prefix: typed, where: filter.trim() }
+                : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
         // accepts times as the console shows them
         go('keys', { keyspace, ...target, asOf: moment?.trim().replace(/ UTC$/, 'Z') });
     }
     return form(
         search,
-        field(isStrong ? 'Key or prefix' : 'Key', { name: 'typed', value: key ?? prefix }),
+        field(isStrong ? 'Key or prefix' : 'Key', { name: 'typed', value: where ? prefix : (key ?? prefix) }),
+        isStrong && field('Filter', { name: 'filter', value: where, placeholder: '$.total >= 100 and $.paid = true' }),
         isStrong &&
             field('As of', { name: 'moment', value: asOf, placeholder: 'a version, or 2030-01-31 12:00:00 UTC' }),
         h('button.primary', 'Open key'),

@@ -1,0 +1,95 @@
+using GrainDb.Api.Access;
+using GrainDb.Api.Keys;
+using GrainDb.Api.OpenApi;
+using GrainDb.Api.Requests;
+using GrainDb.Api.Telemetry;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Queries;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace GrainDb.Api.Queries;
+
+/// <summary>The route of queries.</summary>
+internal sealed class QueryApi(IQueries queries, TimeProvider time)
+{
+    public void Map(IEndpointRouteBuilder routes, Operations operations) =>
+        routes
+            .MapKey("POST", operations.Endpoint("query", AnswerAsync), inPath: false, "/v1/query")
+            .WithName("queryKeys")
+            .WithTags("Queries")
+            .WithSummary("Find keys by their values")
+            .WithDescription(
+                "The JSON values of a strong keyspace that meet a condition, in one snapshot. "
+                    + "A page also ends after 4 MiB, 100000 keys or half of its time."
+            )
+            .WithPath("keyspace", "Name of the keyspace.")
+            .WithJsonBody(typeof(QueryBody), required: false)
+            .WithExactValues()
+            .WithReadParameters()
+            .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(QueryPage))
+            .WithResponseHeader(KeyHeaders.ReadTimestamp, "The snapshot that was read.")
+            .WithResponseHeader(KeyHeaders.Session, "The session's new token.")
+            .WithErrors([
+                .. KeyRouteDocs.ReadErrors,
+                ErrorCode.RequestTooLarge,
+                ErrorCode.UnsupportedMediaType,
+                ErrorCode.IndexNeeded,
+                ErrorCode.IndexNotReady,
+            ]);
+
+    /// <summary>Reads a page. A cursor proves that its keyspace has existed.</summary>
+    public static async Task<QueryResult> ReadAsync(
+        IQueries queries,
+        QueryRequest query,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await queries.QueryAsync(query, timeout, cancellationToken);
+        }
+        catch (GrainDbException exception) when (query.From is not null)
+        {
+            throw new GrainDbException(GoneCursor.Of(exception.Failure, query.Keyspace, continues: true));
+        }
+    }
+
+    private async ValueTask<Failure?> AnswerAsync(HttpContext context)
+    {
+        var keyspace = KeyAddress.CheckKeyspace((string)context.Request.RouteValues["keyspace"]!);
+        var parameters = QueryParameters.Read(context, ExactValues.Parameter, Consistency.Parameter);
+        var request = KeyRequest.Of(context, new(keyspace, Key: null, parameters, Transaction: default), write: false);
+        var (exact, caller) = (ExactValues.AreAsked(context, parameters), Caller.Of(context));
+        var body = await JsonBody.ReadOptionalBytesAsync(context, QueryLimits.MaxQueryBytes);
+        var query = QueryBinder.BindQuery(keyspace, body, caller, time) with { Consistency = request.Consistency };
+
+        var (page, next, index) = await ReadAsync(queries, query, request.Timeout, context.RequestAborted);
+
+        KeyHeaders.SetRead(
+            context.Response.Headers,
+            page.ReadTimestamp,
+            page.Staleness,
+            page.ServedBy,
+            request.Session
+        );
+        context.Response.ContentType = MediaType.Json;
+        await using var writer = new PacedJsonWriter(context);
+        writer.Json.WriteStartObject();
+        if (query.CountOnly)
+            writer.Json.WriteNumber("count"u8, page.Figures.Matched);
+        else
+            await ScanAnswers.WriteItemsAsync(writer, page, query.KeysOnly, exact);
+        JsonValues.WriteTimestamp(writer.Json, "readTimestamp"u8, page.ReadTimestamp);
+        if (QueryCursor.Format(next, query) is { } cursor)
+            writer.Json.WriteString("cursor"u8, SealedCursor.Seal(caller, cursor));
+        if (index is not null)
+            writer.Json.WriteString("index"u8, index);
+        writer.Json.WriteNumber("examined"u8, page.Figures.Examined);
+        writer.Json.WriteEndObject();
+        await writer.FlushAsync();
+        return null;
+    }
+}

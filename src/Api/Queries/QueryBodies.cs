@@ -1,0 +1,86 @@
+using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using GrainDb.Api.Errors;
+using GrainDb.Api.Requests;
+
+namespace GrainDb.Api.Queries;
+
+/// <summary>The body of <c>POST /v1/query/{keyspace}</c>.</summary>
+public sealed record QueryBody
+{
+    [Description("Only keys that begin with this text.")]
+    public string? Prefix { get; init; }
+
+    [Description("The prefix as base64url.")]
+    public string? Prefix64 { get; init; }
+
+    [Description("Only keys that end with this text.")]
+    public string? Suffix { get; init; }
+
+    [Description("At most 64 conditions in 16 levels."), Shapes(typeof(QueryCondition))]
+    public JsonElement? Where { get; init; }
+
+    [Description("Needs an index. Without it no order is promised."), Shapes(typeof(QueryOrder))]
+    public JsonElement? OrderBy { get; init; }
+
+    [Description("Most rows of a page, 1 to 10000; 100 by default.")]
+    public int? Limit { get; init; }
+
+    [Description("Leave the values out.")]
+    public bool? KeysOnly { get; init; }
+
+    [Description("Answer count in place of items.")]
+    public bool? Count { get; init; }
+
+    [Description("The cursor of the previous page. The rest of the query must be the same, except for limit.")]
+    public string? Cursor { get; init; }
+
+    [Description("Read the past, without an index: a timestamp (16 hex digits) or an RFC 3339 time.")]
+    public string? AsOf { get; init; }
+}
+
+/// <summary>The definition of an index.</summary>
+public sealed record IndexBody
+{
+    [Description("Only keys that begin with this text.")]
+    public string? Prefix { get; init; }
+
+    [Description("The prefix as base64url.")]
+    public string? Prefix64 { get; init; }
+
+    [Description("Only keys that end with this text.")]
+    public string? Suffix { get; init; }
+
+    [Description("One to four. A field with [*] must be the only one."), Required, Shapes(typeof(QueryField[]))]
+    public JsonElement? Fields { get; init; }
+}
+
+/// <summary>An index with its state.</summary>
+[OmitsNulls]
+public sealed record IndexView(
+    string Name,
+    [property: Description("The prefix, if it is UTF-8.")] string? Prefix,
+    [property: Description("The prefix as base64url, if it is not UTF-8.")] string? Prefix64,
+    string? Suffix,
+    [property: Shapes(typeof(QueryField[]))] JsonElement Fields,
+    [property: ClosedSet("building ready")] string State,
+    [property: Description("How far it is behind the present. Up to a second is usual.")] long LagMs,
+    [property: Description("Why its last step failed; absent if it did not.")] string? Problem
+);
+
+/// <summary>The indexes of a keyspace, by name.</summary>
+public sealed record IndexList(IReadOnlyList<IndexView> Indexes);
+
+/// <summary>Reads and writes the bodies of queries, as strictly as <see cref="JsonBody"/> says.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    AllowDuplicateProperties = false
+)]
+[JsonSerializable(typeof(QueryBody))]
+[JsonSerializable(typeof(IndexBody))]
+[JsonSerializable(typeof(IndexList))]
+internal sealed partial class QueryJson : JsonSerializerContext;

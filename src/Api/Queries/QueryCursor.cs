@@ -1,0 +1,95 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using GrainDb.Api.Keys;
+using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Api.Queries;
+
+/// <summary>
+/// A <see cref="QueryPosition"/> as <see cref="OpaqueText"/> of these fields, big-endian:
+/// <code>
+/// offset  bytes  field
+///      0      1  kind, 0x51
+///      1      8  hash of the query without its limit
+///      9      8  read timestamp
+///     17      8  snapshot of the entries; zero for a scan
+///     25     16  id of the index; zero for a scan
+///     41      n  resume key
+/// </code>
+/// </summary>
+internal static class QueryCursor
+{
+    private const byte Kind = 0x51;
+    private const int HeaderLength = 41;
+    private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
+
+    /// <summary>Null after the last page.</summary>
+    public static string? Format(QueryPosition? position, QueryRequest query)
+    {
+        if (position is null)
+            return null;
+        Span<byte> header = stackalloc byte[HeaderLength];
+        header[0] = Kind;
+        Hash(query).CopyTo(header[1..]);
+        BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
+        BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
+        position.Index.ToByteArray(bigEndian: true).CopyTo(header[25..]);
+        return OpaqueText.Format([.. header, .. position.ResumeKey]);
+    }
+
+    public static QueryPosition Parse(string text, QueryRequest query)
+    {
+        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || body[0] != Kind)
+            throw ScanCursor.Malformed();
+        if (!body[1..9].SequenceEqual(Hash(query)))
+            throw BadInput.Request("$.cursor belongs to another query. Repeat all of the first page's but limit.");
+        return new(
+            new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
+            body[HeaderLength..].ToArray(),
+            new(body[25..HeaderLength], bigEndian: true),
+            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))
+        );
+    }
+
+    private static byte[] Hash(QueryRequest query)
+    {
+        var text = new StringBuilder($"{query.Keyspace} {query.KeysOnly} {query.CountOnly} {query.AsOf} ");
+        text.AppendJoin(' ', Convert.ToHexString(query.Prefix), Convert.ToHexString(query.Suffix));
+        foreach (var json in (byte[]?[])[query.Where, query.OrderBy])
+        {
+            using var document = json is null ? null : JsonDocument.Parse(json);
+            Append(text, document?.RootElement ?? default);
+        }
+
+        return SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()))[..8];
+    }
+
+    /// <summary>
+    /// Leaves out white space and the order of members, which a client may write differently each time.
+    /// </summary>
+    private static void Append(StringBuilder text, JsonElement json)
+    {
+        text.Append('(');
+        if (json.ValueKind == JsonValueKind.Object)
+        {
+            foreach (var member in json.EnumerateObject().OrderBy(NameOf, StringComparer.Ordinal))
+                Append(text.Append(NameOf(member)), member.Value);
+        }
+        else if (json.ValueKind == JsonValueKind.Array)
+        {
+            foreach (var element in json.EnumerateArray())
+                Append(text, element);
+        }
+        else if (json.ValueKind != JsonValueKind.Undefined)
+            text.Append(json.GetRawText());
+        text.Append(')');
+    }
+
+    private static string NameOf(JsonProperty member) =>
+        Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8PropertyName(member));
+}

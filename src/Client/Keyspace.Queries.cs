@@ -1,0 +1,85 @@
+using System.Linq.Expressions;
+using GrainDb.Client.Http;
+using GrainDb.Client.Wire;
+using GrainDb.Shared.Queries;
+
+namespace GrainDb.Client;
+
+public sealed partial class Keyspace<T>
+{
+    /// <summary>Begins a query. It sees only the values that are JSON.</summary>
+    /// <param name="prefix">Only keys that begin with this; by default all.</param>
+    public Query<T> Query(Key prefix = default) =>
+        new(
+            new(new(prefix.Bytes, Suffix: ""), Format.Shape, (text, cancellationToken) =>
+                QueryAsync(text.ToBody(), row => row.ToEntry(row.ReadKey(), Format), Format.IsExact, cancellationToken)
+            )
+        );
+
+    /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
+    /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
+    /// <param name="prefix">It serves the queries of keys that begin so.</param>
+    /// <param name="fields">
+    /// One to four members. Or one list, as <c>o => o.Tags</c> or <c>o => o.Lines.Select(line => line.Sku)</c>.
+    /// </param>
+    /// <param name="cancellationToken">Ends the waiting, but not the build.</param>
+    public Task CreateIndexAsync(
+        string name,
+        Key prefix,
+        IReadOnlyList<Expression<Func<T, object?>>> fields,
+        CancellationToken cancellationToken = default
+    ) =>
+        BuildIndexAsync(name, new QueryText(prefix.Bytes, Suffix: "").ToIndex(fields, Format.Shape), cancellationToken);
+
+    /// <summary>Deletes an index, whether or not it exists.</summary>
+    public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
+        (
+            await _transport.SendAsync(
+                Call.WriteAgain(HttpMethod.Delete, IndexPath(name)).Named("delete_index", Name),
+                cancellationToken
+            )
+        ).Require();
+
+    internal async Task<FoundPage<TItem>> QueryAsync<TItem>(
+        byte[] body,
+        Converter<RowDocument, TItem> convert,
+        bool isExact,
+        CancellationToken cancellationToken
+    )
+    {
+        var call = Call.Harmless(
+                HttpMethod.Post,
+                $"/v1/query/{Uri.EscapeDataString(Name)}",
+                body,
+                "application/json",
+                _session
+            )
+            .With("GrainDb-Consistency", _level.Header)
+            .Exact(isExact)
+            .Named("query", Name);
+        var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.QueryPage);
+        return new(page.Items?.ConvertAll(convert) ?? [], page.Count, page.Cursor, page.ReadTimestamp);
+    }
+
+    internal async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
+    {
+        var path = IndexPath(name);
+        if (!await IsReadyAsync(Call.WriteAgain(HttpMethod.Put, path, definition, "application/json")))
+            await IndexBuild.WaitAsync(
+                () => IsReadyAsync(Call.Harmless(HttpMethod.Get, path)),
+                _transport.Time,
+                cancellationToken
+            );
+
+        async Task<bool> IsReadyAsync(Call call) =>
+            (await _transport.SendAsync(call.Named("create_index", Name), cancellationToken))
+                .Read(WireJson.Default.IndexDocument)
+                .State == "ready";
+    }
+
+    /// <summary>A URL resolves dots, so the name <c>..</c> would address the keyspace itself.</summary>
+    internal string IndexPath(string name) =>
+        name is null or "" or "." or ".."
+            ? throw new ArgumentException("The name of an index must begin with a letter.", nameof(name))
+            : $"/v1/keyspaces/{Uri.EscapeDataString(Name)}/indexes/{Uri.EscapeDataString(name)}";
+}

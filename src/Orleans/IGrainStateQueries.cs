@@ -1,0 +1,34 @@
+using System.Linq.Expressions;
+using GrainDb.Client;
+
+namespace GrainDb.Providers;
+
+/// <summary>
+/// Finds grains by their states. It activates no grain, and sees what was written. It is a service keyed by the
+/// storage's name; that of the default storage needs no key. Calls fail with <see cref="GrainDbStorageException"/>.
+/// </summary>
+public interface IGrainStateQueries
+{
+    /// <summary>Begins a query of one state of all grains of a type.</summary>
+    /// <typeparam name="TGrain">The grain's interface; or its class, if several have that interface.</typeparam>
+    /// <typeparam name="TState">Type of the state.</typeparam>
+    /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
+    StateQuery<TState> Query<TGrain, TState>(string stateName)
+        where TGrain : IAddressable;
+
+    /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
+    /// <param name="name">1 to 55 of <c>a-z 0-9 - _ .</c>, beginning with a letter. All grain types share them.</param>
+    /// <param name="stateName">As in the queries.</param>
+    /// <param name="fields">One to four members, or one list.</param>
+    /// <param name="cancellationToken">Ends the waiting, but not the build.</param>
+    Task CreateIndexAsync<TGrain, TState>(
+        string name,
+        string stateName,
+        IReadOnlyList<Expression<Func<TState, object?>>> fields,
+        CancellationToken cancellationToken = default
+    )
+        where TGrain : IAddressable;
+
+    /// <summary>Deletes an index, whether or not it exists.</summary>
+    Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default);
+}

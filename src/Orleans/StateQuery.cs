@@ -1,0 +1,53 @@
+using System.Linq.Expressions;
+using GrainDb.Shared.Queries;
+
+namespace GrainDb.Providers;
+
+/// <summary>
+/// Finds grains by their stored states. It is immutable. <c>await foreach</c> reads all matches from one snapshot, and
+/// every enumeration reads anew.
+/// </summary>
+/// <typeparam name="T">Type of the values.</typeparam>
+public sealed class StateQuery<T> : IAsyncEnumerable<StoredState<T>>
+{
+    private readonly QueryRun<StoredState<T>> _run;
+
+    internal StateQuery(QueryRun<StoredState<T>> run) => _run = run;
+
+    /// <summary>Adds a condition. Its variables are read now.</summary>
+    /// <exception cref="NotSupportedException">The database cannot evaluate it. The message names the part.</exception>
+    public StateQuery<T> Where(Expression<Func<T, bool>> condition) => new(_run.Where(condition));
+
+    /// <summary>Orders by a member, and then by the key. This needs an index whose last field is that member.</summary>
+    public StateQuery<T> OrderBy<TMember>(Expression<Func<T, TMember>> member) =>
+        new(_run.OrderBy(member, isDescending: false));
+
+    /// <summary>The reverse of <see cref="OrderBy"/>.</summary>
+    public StateQuery<T> OrderByDescending<TMember>(Expression<Func<T, TMember>> member) =>
+        new(_run.OrderBy(member, isDescending: true));
+
+    /// <summary>Reads a page. Only the last one has fewer matches than the limit, and it can be empty.</summary>
+    /// <param name="limit">1 to 10 000.</param>
+    /// <param name="cursor">That of the previous page of the same query; null for the first.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    public async Task<StatePage<T>> PageAsync(
+        int limit,
+        string? cursor = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var page = await _run.PageAsync(limit, cursor, cancellationToken);
+        return new(page.Items, page.Cursor, page.ReadTimestamp);
+    }
+
+    /// <summary>Counts the matches in the database, without fetching them.</summary>
+    public Task<long> CountAsync(CancellationToken cancellationToken = default) => _run.CountAsync(cancellationToken);
+
+    /// <summary>Reads the first match; null if there is none.</summary>
+    public Task<StoredState<T>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) =>
+        _run.FirstOrDefaultAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerator<StoredState<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default) =>
+        _run.GetAsyncEnumerator(cancellationToken);
+}

@@ -1,0 +1,40 @@
+using System.Linq.Expressions;
+using GrainDb.Shared.Queries;
+
+namespace GrainDb.Server;
+
+public sealed partial class LocalKeyspace<T>
+{
+    /// <summary>Begins a query. It sees only the values that are JSON, and every acknowledged write.</summary>
+    /// <param name="prefix">Only keys that begin with this; by default all.</param>
+    public LocalQuery<T> Query(string prefix = "") =>
+        new(
+            new(new(KeyText.Encode(prefix), Suffix: ""), Format.Shape, (text, cancellationToken) =>
+                _node.Queries.ReadAsync(Name, text.ToBody(), Format.Read, cancellationToken)
+            )
+        );
+
+    /// <summary>Creates an index unless it exists, and waits until it is built, however long that takes.</summary>
+    /// <param name="name">1 to 64 of <c>a-z 0-9 - _ .</c>, beginning with a letter.</param>
+    /// <param name="prefix">It serves the queries of keys that begin so.</param>
+    /// <param name="fields">
+    /// One to four members. Or one list, as <c>o => o.Tags</c> or <c>o => o.Lines.Select(line => line.Sku)</c>.
+    /// </param>
+    /// <param name="cancellationToken">Ends the waiting, but not the build.</param>
+    public Task CreateIndexAsync(
+        string name,
+        string prefix,
+        IReadOnlyList<Expression<Func<T, object?>>> fields,
+        CancellationToken cancellationToken = default
+    ) =>
+        _node.Queries.BuildIndexAsync(
+            Name,
+            name,
+            new QueryText(KeyText.Encode(prefix), Suffix: "").ToIndex(fields, Format.Shape),
+            cancellationToken
+        );
+
+    /// <summary>Deletes an index, whether or not it exists.</summary>
+    public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
+        _node.Queries.DeleteIndexAsync(Name, name, cancellationToken);
+}

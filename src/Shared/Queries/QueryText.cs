@@ -1,0 +1,69 @@
+using System.Buffers.Text;
+using System.Linq.Expressions;
+using System.Text;
+using System.Text.Json.Nodes;
+
+namespace GrainDb.Shared.Queries;
+
+/// <summary>The JSON of a query, and of an index for its keys.</summary>
+/// <param name="Prefix">The keys begin so.</param>
+/// <param name="Suffix">They end so.</param>
+internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
+{
+    /// <summary>As text, because threads cannot share a tree of nodes.</summary>
+    public string? Where { get; private init; }
+
+    public string? Order { get; private init; }
+
+    public int? Limit { get; init; }
+
+    public string? Cursor { get; init; }
+
+    public string? AsOf { get; init; }
+
+    public bool KeysOnly { get; init; }
+
+    public bool CountOnly { get; init; }
+
+    public QueryText And(JsonNode condition) =>
+        this with
+        {
+            Where = (
+                Where is null ? condition : QueryTranslator.Join("and", JsonNode.Parse(Where)!, condition)
+            ).ToJsonString(),
+        };
+
+    public QueryText OrderBy(JsonObject field, bool isDescending)
+    {
+        if (isDescending)
+            field["descending"] = true;
+        return this with { Order = field.ToJsonString() };
+    }
+
+    public byte[] ToBody() =>
+        Write(
+            ("where", Where is null ? null : JsonNode.Parse(Where)),
+            ("orderBy", Order is null || CountOnly ? null : JsonNode.Parse(Order)),
+            ("limit", Limit),
+            ("cursor", Cursor),
+            ("asOf", AsOf),
+            ("keysOnly", KeysOnly),
+            ("count", CountOnly)
+        );
+
+    public byte[] ToIndex(IEnumerable<JsonObject> fields) => Write(("fields", new JsonArray([.. fields])));
+
+    public byte[] ToIndex(IEnumerable<LambdaExpression> fields, ValueShape? shape)
+    {
+        ArgumentNullException.ThrowIfNull(fields);
+        return ToIndex(fields.Select(each => new QueryTranslator(each, shape).ToIndexField()));
+    }
+
+    private byte[] Write(params (string Name, JsonNode? Value)[] members)
+    {
+        var json = new JsonObject { ["prefix64"] = Base64Url.EncodeToString(Prefix.Span), ["suffix"] = Suffix };
+        foreach (var (name, value) in members.Where(member => member.Value is not null))
+            json[name] = value;
+        return Encoding.UTF8.GetBytes(json.ToJsonString());
+    }
+}

@@ -1,0 +1,178 @@
+using System.Linq.Expressions;
+using GrainDb.Client;
+using GrainDb.Providers.Storage;
+using GrainDb.Server;
+using GrainDb.Support;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Serialization;
+using Orleans.Storage;
+using static GrainDb.Providers.Tests.Hosts;
+
+namespace GrainDb.Providers.Tests.Queries;
+
+/// <summary>A translated condition finds the values for which the same C# is true, with each serializer.</summary>
+public sealed class TypedQueryTests(Hosts hosts) : IDisposable
+{
+    private const int Values = 20;
+
+    private readonly GrainDbClient _client = new(hosts.Connection);
+    private readonly RandomPurchases _draw = new(new(Effort.FirstSeed));
+    private readonly string _name = $"q{NewName()}";
+
+    private IEnumerable<Expression<Func<Purchase, bool>>> Conditions =>
+        Enumerable.Range(0, Effort.Of(80, 1500)).Select(_ => _draw.Condition());
+
+    public void Dispose() => _client.Dispose();
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task The_client_and_the_silo_find_what_the_expression_finds(bool isGenerated)
+    {
+        var (type, database) = (PurchaseJson.Default.Purchase, hosts[Way.OwnNode].GetRequiredService<LocalDatabase>());
+        var remote = isGenerated ? _client.Keyspace("default", type) : _client.Keyspace<Purchase>("default");
+        var local = isGenerated ? database.Keyspace("default", type) : database.Keyspace<Purchase>("default");
+        await Task.WhenAll(
+            Enumerable.Range(10, Values).Select(number => local.PutAsync($"{_name}{number}", _draw.Next(), null, Token))
+        );
+        var all = await local.ScanAsync(_name, Token).ToListAsync(Token);
+        await Task.WhenAll(
+            remote.CreateIndexAsync(_name, _name, [p => p.IsPaid, p => p.Placed], Token),
+            local.CreateIndexAsync($"{_name}-sku", _name, [p => p.Lines.Select(line => line.Amount)], Token)
+        );
+
+        foreach (var condition in Conditions)
+        {
+            var holds = condition.Compile();
+            var wanted = all.Where(each => holds(each.Value)).Select(each => each.Key).ToHashSet();
+            var found = await remote
+                .Query(_name)
+                .Where(condition)
+                .Select(each => each.Key.ToString())
+                .ToListAsync(Token);
+            Assert.True(wanted.SetEquals(found), $"{condition}");
+            Assert.Equal(wanted.Count, await local.Query(_name).Where(condition).CountAsync(Token));
+        }
+
+        var first = await local.Query(_name).Where(p => !p.IsPaid).OrderBy(p => p.Placed).PageAsync(1, null, Token);
+        var rest = await remote
+            .Query(_name)
+            .Where(p => !p.IsPaid)
+            .OrderBy(p => p.Placed)
+            .PageAsync(Values, first.Cursor, Token);
+        Assert.Equal(
+            all.Where(each => !each.Value.IsPaid).OrderBy(each => each.Value.Placed).Select(each => each.Key),
+            [first.Items[0].Key, .. rest.Items.Select(each => each.Key.ToString())]
+        );
+        await Task.WhenAll(local.DeleteIndexAsync(_name, Token), remote.DeleteIndexAsync($"{_name}-sku", Token));
+        await Assert.ThrowsAsync<ArgumentException>(() => remote.DeleteIndexAsync("..", Token));
+    }
+
+    [Theory, InlineData(Way.Network, true), InlineData(Way.OwnNode, false)]
+    public async Task States_are_found_by_what_a_read_gives(Way way, bool isNewtonsoft)
+    {
+        var (states, all) = await StoreAsync(
+            way,
+            isNewtonsoft
+                ? hosts[way].GetRequiredService<IGrainStorageSerializer>()
+                : new SystemTextJsonGrainStorageSerializer(
+                    Options.Create(new SystemTextJsonGrainStorageSerializerOptions())
+                )
+        );
+        var query = states.Query<INoteGrain, Purchase>("order");
+        await states.CreateIndexAsync<INoteGrain, Purchase>("by-total", "order", [p => p.Total, p => p.Placed], Token);
+
+        foreach (var condition in Conditions)
+        {
+            var holds = condition.Compile();
+            var found = await query.Where(condition).Select(each => each.Id).ToHashSetAsync(null, Token);
+            Assert.True(found.SetEquals(all.Keys.Where(id => holds(all[id]))), $"{condition}");
+        }
+
+        var newest = await query.Where(p => p.Total == 0).OrderByDescending(p => p.Placed).FirstOrDefaultAsync(Token);
+        Assert.Equal(all.Values.Where(p => p.Total == 0).Max(p => (DateTimeOffset?)p.Placed), newest?.State.Placed);
+        await states.DeleteIndexAsync("by-total", Token);
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task States_of_another_serializer_are_only_listed(Way way)
+    {
+        var (states, all) = await StoreAsync(
+            way,
+            new OrleansGrainStorageSerializer(hosts[way].GetRequiredService<Serializer>())
+        );
+        var query = states.Query<NoteGrain, Purchase>("order");
+
+        var first = await query.PageAsync(3, null, Token);
+        var rest = await query.PageAsync(Values, first.Cursor, Token);
+
+        Assert.Equal((3, Values), (first.Items.Count, await query.CountAsync(Token)));
+        Assert.Equal(all.Keys.Order(), first.Items.Concat(rest.Items).Select(each => each.Id).Order());
+        Assert.Throws<NotSupportedException>(() => query.Where(p => p.IsPaid));
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task The_service_finds_a_written_state_and_no_id_of_a_hashed_key(Way way)
+    {
+        var slot = Slot.In(hosts[way], grain: hosts.Grain<INoteGrain>(way, new string('k', 2000)).GetGrainId());
+        await slot.WriteAsync(_name);
+
+        var found = await hosts[way]
+            .GetRequiredService<IGrainStateQueries>()
+            .Query<INoteGrain, Note>("note")
+            .Where(note => note.Text == _name)
+            .FirstOrDefaultAsync(Token);
+
+        Assert.Equal((true, slot.Held.ETag), (found!.Id.IsDefault, found.ETag));
+    }
+
+    [Fact]
+    public void What_would_get_another_meaning_is_refused_by_name()
+    {
+        var anyCase = new HashSet<string?>(StringComparer.OrdinalIgnoreCase);
+        (Expression<Func<Purchase, bool>>, string)[] refused =
+        [
+            (p => p.Total + 1 > 2, "p.Total + 1"),
+            (p => p.Total == p.Tries, "p.Total == p.Tries"),
+            (p => p.Twice == 2, "p.Twice"),
+            (p => (int)p.Weight == 2, "p.Weight"),
+            (p => p.Weight > 0.1, "p.Weight"),
+            (p => p.Named > Stage.New, "p.Named"),
+            (p => p.Placed.Year == 2030, "p.Placed.Year"),
+            (p => p.Lines.Count > 1, "p.Lines.Count"),
+            (p => p.Gift == new Position("a", 1), "p.Gift"),
+            (p => p.Customer!.Contains("da"), "Contains"),
+            (p => p.Customer!.StartsWith("ad", StringComparison.OrdinalIgnoreCase), "StartsWith"),
+            (p => anyCase.Contains(p.Customer), "Contains"),
+            (p => p.Lines.Any(line => line.Amount > 1 && line.Sku == "a"), "Any"),
+            (p => p.Lines.Any(line => p.IsPaid), "Any"),
+        ];
+        foreach (var (condition, part) in refused)
+        {
+            var refusal = Assert.Throws<NotSupportedException>(() =>
+                _client.Keyspace<Purchase>("default").Query().Where(condition)
+            );
+            Assert.Contains(part, refusal.Message.Split(": ")[0], StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>Each grain also has another state. Returns what reads give.</summary>
+    private async Task<(StateQueries States, Dictionary<GrainId, Purchase> All)> StoreAsync(
+        Way way,
+        IGrainStorageSerializer serializer
+    )
+    {
+        var format = new StateFormat(hosts.NewTable(way), serializer);
+        var rows = Enumerable
+            .Range(0, Values)
+            .ToDictionary(
+                number => hosts.Grain<INoteGrain>(way, $"a/é %%+{number}").GetGrainId(),
+                _ => format.Encode(_draw.Next())
+            );
+        foreach (var state in (string[])["order", "reorder"])
+            await format.Table.CommitAsync(
+                [.. rows.Select(row => format.Table.Put(format.KeyOf(row.Key, state), row.Value))],
+                Token
+            );
+        return (new(format, hosts[way]), rows.ToDictionary(row => row.Key, row => format.Decode<Purchase>(row.Value)!));
+    }
+}
