@@ -4,11 +4,11 @@ using System.Text.Unicode;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Queries;
-using GrainDb.Engine.Tests.Mvcc;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Simulation.Queries;
 using GrainDb.Support;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Filters;
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Xunit;
 using static GrainDb.Providers.Tests.Hosts;
 
 namespace GrainDb.Providers.Tests.Queries;
