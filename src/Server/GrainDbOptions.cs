@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Engine.Backups;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership;
 using static GrainDb.Membership.Starting.NodeAddressing;
@@ -37,8 +38,26 @@ public sealed class GrainDbOptions
     /// </summary>
     public int? HttpPort { get; set; }
 
-    /// <summary>The directory of backups; null if this node neither backs up nor restores.</summary>
+    /// <summary>
+    /// The directory of backups, or <c>s3://BUCKET/PREFIX</c> with the package <c>GrainDb.Backups.S3</c>; null if this
+    /// node neither backs up nor restores.
+    /// </summary>
     public string? BackupDirectory { get; set; }
+
+    /// <summary>The time between scheduled backups, at least 10 s; null for none.</summary>
+    public TimeSpan? BackupEvery { get; set; }
+
+    /// <summary>The time between the schedule's full backups; one day by default.</summary>
+    public TimeSpan BackupFullEvery { get; set; } = BackupSchedule.DefaultFullEvery;
+
+    /// <summary>The schedule keeps every moment that young restorable; seven days by default.</summary>
+    public TimeSpan BackupKeep { get; set; } = BackupSchedule.DefaultKeep;
+
+    /// <summary>The URL of the store for an <c>s3://</c> address; null for AWS.</summary>
+    public string? S3Endpoint { get; set; }
+
+    /// <summary>The region of the bucket; null for the one that the AWS SDK finds.</summary>
+    public string? S3Region { get; set; }
 
     /// <summary>
     /// Time limit of a call of <see cref="LocalDatabase"/>, from 1 ms to 60 s; 10 s by default. A transaction is
@@ -81,7 +100,32 @@ public sealed class GrainDbOptions
             return $"{nameof(HttpPort)} is {HttpPort}; it must be from 1 to {IPEndPoint.MaxPort}, or null for no HTTP";
         return Timeout.TotalMilliseconds < 1 || Timeout.TotalSeconds > MaxTimeoutSeconds
             ? $"{nameof(Timeout)} is {Timeout}; it must be from 1 ms to {MaxTimeoutSeconds} s"
-            : null;
+            : FindBackupProblem();
+    }
+
+    private string? FindBackupProblem()
+    {
+        if (BackupEvery is not null && string.IsNullOrEmpty(BackupDirectory))
+            return $"{nameof(BackupEvery)} needs {nameof(BackupDirectory)}";
+        try
+        {
+            if (BucketAddress.IsOne(BackupDirectory))
+                _ = BucketAddress.Parse(BackupDirectory!, S3Endpoint, S3Region);
+        }
+        catch (FormatException exception)
+        {
+            return $"{nameof(BackupDirectory)}: {exception.Message}";
+        }
+
+        return Check(nameof(BackupEvery), BackupEvery)
+            ?? Check(nameof(BackupFullEvery), BackupFullEvery)
+            ?? Check(nameof(BackupKeep), BackupKeep);
+
+        static string? Check(string name, TimeSpan? time) =>
+            time < BackupSchedule.Shortest || time > BackupSchedule.Longest
+                ? $"{name} is {time}; it must be from {BackupSchedule.Shortest.TotalSeconds} s "
+                    + $"to {BackupSchedule.Longest.TotalDays} days"
+                : null;
     }
 
     internal NodeOptions ToNodeOptions() =>
@@ -92,6 +136,14 @@ public sealed class GrainDbOptions
             BootstrapNodes = Bootstrap.Count > 0 ? [.. Bootstrap] : [MemberSilo.Nobody],
             Weight = Weight,
             HttpEndpoint = HttpPort is { } port ? $"http://{IPAddress.Loopback}:{port}" : null,
-            BackupDirectory = string.IsNullOrEmpty(BackupDirectory) ? null : Path.GetFullPath(BackupDirectory),
+            BackupDirectory =
+                string.IsNullOrEmpty(BackupDirectory) ? null
+                : BucketAddress.IsOne(BackupDirectory) ? BackupDirectory
+                : Path.GetFullPath(BackupDirectory),
+            BackupEvery = BackupEvery,
+            BackupFullEvery = BackupFullEvery,
+            BackupKeep = BackupKeep,
+            S3Endpoint = S3Endpoint,
+            S3Region = S3Region,
         };
 }

@@ -1,4 +1,6 @@
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Server;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cli.Tests;
@@ -9,6 +11,54 @@ public sealed class BackupVerbTests : IDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("graindb-test-").FullName;
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task A_users_silo_backs_up_by_itself_and_the_status_tells_how_that_goes()
+    {
+        var directory = Path.Combine(_root, "backups");
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new()
+            {
+                Nodes = 1,
+                ConfigureNode = silo =>
+                    silo.AddGrainDb(options =>
+                        (options.BackupDirectory, options.BackupEvery) = (directory, TimeSpan.FromHours(2))
+                    ),
+            }
+        );
+        var user = new User(cluster.Nodes[0].Address.ToString());
+        var backups = cluster.Nodes[0].Services.GetRequiredService<IBackups>();
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        while (backups.GetStatus()?.Newest is null)
+            await poll.WaitForNextTickAsync(limit.Token);
+        Assert.Matches(
+            @"old: auto-.* every 2 h\.\s+Warning: .* retention of default",
+            (await user.SucceedsAsync("status")).Text
+        );
+
+        // An eventual keyspace is saved again only after a change.
+        var since = backups.GetStatus()!.Newest!;
+        foreach (
+            var (name, value) in ((string, string?)[])
+                [("a", "blue"), ("b", null), ("c", null), ("d", "pink"), ("e", null)]
+        )
+        {
+            if (value is not null)
+                await user.SucceedsAsync("put", name, value, "-k", "cache");
+            await user.SucceedsAsync("backup", "--to", name, "--since", since);
+            var file = await File.ReadAllTextAsync(Path.Combine(directory, $"{since = name}.backup"), limit.Token);
+            Assert.Equal(value is not null, file.Contains("blue", StringComparison.Ordinal));
+        }
+
+        Assert.Matches("from e", (await user.SucceedsAsync("restore", "latest", "-k", "cache", "--as", "copy")).Text);
+        Assert.Matches("pink", (await user.SucceedsAsync("get", "d", "-k", "copy")).Text);
+
+        Directory.Delete(directory, recursive: true);
+        await File.WriteAllTextAsync(directory, "no directory", limit.Token);
+        await user.FailsAsync(3, "failed", "backup");
+        Assert.Matches("Warning: the last backup failed: .*backups", (await user.SucceedsAsync("status")).Text);
+    }
 
     [Fact]
     public async Task An_operator_backs_up_verifies_and_restores_and_is_told_what_is_wrong()

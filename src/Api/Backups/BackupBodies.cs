@@ -28,7 +28,7 @@ internal sealed record BackupBody
 /// <summary>The body of <c>POST /v1/admin/restore</c>.</summary>
 internal sealed record RestoreBody
 {
-    [Description("Name of the backup. Required.")]
+    [Description("Name of the backup, or latest. Required.")]
     [Required]
     public string? From { get; init; }
 

@@ -13,6 +13,8 @@ namespace GrainDb.Api.Recovery;
 /// <summary>The recovery of ranges without a majority, and its preview.</summary>
 internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOptions options)
 {
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
+
     private const int MaxLostNodes = 1000;
     private const int MaxNameLength = 255;
 
@@ -87,13 +89,15 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
 
     private async Task<string?> FindNewestBackupAsync(CancellationToken cancellationToken)
     {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ListTimeout);
         try
         {
             return backups is null
                 ? null
-                : (await backups.ListAsync(cancellationToken)).Backups.MaxBy(backup => backup.Timestamp)?.Name;
+                : (await backups.ListAsync(limit.Token)).Backups.MaxBy(backup => backup.Timestamp)?.Name;
         }
-        catch (GrainDbException)
+        catch (Exception exception) when (exception is GrainDbException or OperationCanceledException)
         {
             return null; // unreadable backups must not prevent a recovery
         }

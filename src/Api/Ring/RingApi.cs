@@ -1,5 +1,9 @@
+using System.Text.Json.Serialization;
+using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ring;
@@ -12,9 +16,13 @@ namespace GrainDb.Api.Ring;
 /// <param name="Nodes">The nodes.</param>
 public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
 {
+    /// <summary>How the cluster's backups go; null if it has no schedule, and has never tried one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public BackupStatus? Backups { get; init; }
+
     /// <summary>
-    /// A sentence for each node whose memory is full, and for each setting that must be the same on all live nodes, and
-    /// is not.
+    /// A sentence for each node whose memory is full, for each setting that must be the same on all live nodes and is
+    /// not, and for each problem of the backups.
     /// </summary>
     public IReadOnlyList<string> Warnings =>
         [
@@ -23,10 +31,20 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
                 .Where(node => node.Storage?.DamagedReplicas > 0)
                 .Select(node => $"node {node.Name} has damaged runs, which wait for a sound copy"),
             .. SettingDifferences.Describe(Nodes.Where(node => node.Live).Select(node => (node.Name, node.Settings))),
+            .. BackupWarnings(),
         ];
+
+    private IEnumerable<string> BackupWarnings()
+    {
+        if (Backups?.LastError is { } error)
+            yield return $"the last backup failed: {error}";
+        if (Backups?.ShortRetention is [_, ..] keyspaces)
+            yield return $"BackupEvery is not below the retention of {string.Join(", ", keyspaces)}, "
+                + "so some moments cannot be restored";
+    }
 }
 
-internal sealed class RingApi(IClusterView cluster, ApiOptions options)
+internal sealed class RingApi(IClusterView cluster, ApiOptions options, IBackups? backups = null)
 {
     public async Task<Ok<RingView>> GetRingAsync(HttpContext context)
     {
@@ -69,7 +87,13 @@ internal sealed class RingApi(IClusterView cluster, ApiOptions options)
     {
         QueryParameters.Read(context);
         using var deadline = Deadline.Start(context);
-        return TypedResults.Ok(new NodeList(await cluster.GetNodesAsync(deadline.Token)));
+        var nodes = await cluster.GetNodesAsync(deadline.Token);
+        var status = backups?.GetStatus();
+
+        // The error names paths and the store's address.
+        if (status?.LastError is not null && Caller.Of(context) is { Key.Role: not Role.Admin })
+            status = status with { LastError = "an API key with the role admin shows why" };
+        return TypedResults.Ok(new NodeList(nodes) { Backups = status });
     }
 
     public async Task<Ok<NodeView>> GetNodeAsync(string name, HttpContext context)

@@ -31,7 +31,7 @@ internal sealed class BackupVerb : Verb
             "backup",
             """
             Take a backup while the database serves; list, verify or cancel backups.
-            The node writes the file NAME.backup into the directory of its option --backups.
+            The node writes the file NAME.backup into the directory or bucket of its option --backups.
             Example: graindb backup --to tuesday --since monday
             """
         )

@@ -7,7 +7,7 @@ internal sealed class RestoreVerb : Verb
 {
     private readonly Argument<string> _from = new("NAME")
     {
-        Description = "Name of a backup in the node's directory, without .backup.",
+        Description = "Name of one of the node's backups, without .backup; or latest.",
     };
     private readonly Option<string> _at = OptionTypes.Text(
         "--at",

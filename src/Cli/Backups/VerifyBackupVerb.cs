@@ -1,4 +1,5 @@
 using System.CommandLine;
+using GrainDb.Backups.S3;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Engine.Backups;
@@ -9,7 +10,16 @@ namespace GrainDb.Cli.Backups;
 
 internal sealed class VerifyBackupVerb : Verb
 {
-    private readonly Argument<string> _file = new("FILE") { Description = "Path of a backup on this machine." };
+    private readonly Argument<string> _file = new("FILE")
+    {
+        Description = "Path of a backup on this machine, or s3://BUCKET/PREFIX/NAME.backup.",
+    };
+    private readonly Option<string> _s3Endpoint = OptionTypes.Text(
+        "--s3-endpoint",
+        "URL",
+        "The store, if it is not AWS."
+    );
+    private readonly Option<string> _s3Region = OptionTypes.Text("--s3-region", "NAME", "The region of the bucket.");
 
     public VerifyBackupVerb()
         : base(
@@ -19,19 +29,20 @@ internal sealed class VerifyBackupVerb : Verb
             Exit code 1: the backup is not whole.
             Example: graindb backup verify /mnt/backups/monday.backup
             """
-        ) => Add(_file);
+        )
+    {
+        Add(_file);
+        Add(_s3Endpoint);
+        Add(_s3Region);
+    }
 
     protected override Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var path = Path.GetFullPath(context.Get(_file));
-        if (!File.Exists(path))
-            throw new VerbException(
-                $"{path} is no file; give the path of a file like monday{BackupDirectory.Extension}."
-            );
+        var given = context.Get(_file);
+        using var bucket = BucketAddress.IsOne(given) ? new S3Store(FolderOf(context, given), credentials: null) : null;
         try
         {
-            var files = new NativeFileSystem();
-            var chain = new BackupDirectory(files, Path.GetDirectoryName(path)!).ChainOf(new BackupFile(files, path));
+            var chain = bucket is null ? OpenChain(Path.GetFullPath(given)) : OpenChain(bucket, given);
             var versions = CountVersions(context, chain, cancellationToken);
             var at = chain[0].Manifest.Timestamp;
             var keyspaces = SavedKeyspace.At(chain, at).Select(saved => saved.Part.Keyspace.Name).ToList();
@@ -53,6 +64,45 @@ internal sealed class VerifyBackupVerb : Verb
         catch (InvalidDataException exception)
         {
             throw new VerbException($"{exception.Message}.", ExitCode.No);
+        }
+        catch (BackupStoreException exception)
+        {
+            throw new VerbException($"{exception.Message}.", ExitCode.Failed);
+        }
+    }
+
+    private static IReadOnlyList<BackupFile> OpenChain(string path)
+    {
+        if (!File.Exists(path))
+            throw new VerbException(
+                $"{path} is no file; give the path of a file like monday{BackupDirectory.Extension}."
+            );
+        var files = new NativeFileSystem();
+        return new BackupDirectory(files, Path.GetDirectoryName(path)!).ChainOf(new BackupFile(files, path));
+    }
+
+    private static IReadOnlyList<BackupFile> OpenChain(S3Store bucket, string address) =>
+        BackupDirectory.NameOf(address.Split('/')[^1]) is { } name && bucket.Find(name) is { } newest
+            ? BackupChain.Of(newest, bucket.Find)
+            : throw new VerbException($"{address} is no backup; give an address like s3://bucket/monday.backup.");
+
+    /// <summary>
+    /// The server's variables apply too, so that the verb needs no options in the server's container.
+    /// </summary>
+    private BucketAddress FolderOf(VerbContext context, string address)
+    {
+        try
+        {
+            var file = BucketAddress.Parse(
+                address,
+                context.Get(_s3Endpoint) ?? Environment.GetEnvironmentVariable("GrainDb__S3Endpoint"),
+                context.Get(_s3Region) ?? Environment.GetEnvironmentVariable("GrainDb__S3Region")
+            );
+            return file with { Prefix = file.Prefix[..(file.Prefix.TrimEnd('/').LastIndexOf('/') + 1)] };
+        }
+        catch (FormatException exception)
+        {
+            throw new VerbException($"{exception.Message}.");
         }
     }
 

@@ -37,6 +37,7 @@ internal sealed class StatusVerb()
             : degraded > 0 || up < nodes.Count ? RangeHealth.Degraded
             : RangeHealth.Healthy;
         List<JsonElement> unhealthyRanges = [.. ranges[RangeHealth.Unavailable], .. ranges[RangeHealth.Degraded]];
+        JsonElement? backups = answers[0].Member("backups") is { ValueKind: JsonValueKind.Object } told ? told : null;
 
         context.Output.Result(
             new
@@ -51,6 +52,7 @@ internal sealed class StatusVerb()
                 },
                 unhealthyRanges,
                 operations,
+                backups,
                 warnings = answers[0].Items("warnings"),
             },
             $"{health}: {up} of {Shown.Count(nodes.Count, "node")} up; "
@@ -60,6 +62,8 @@ internal sealed class StatusVerb()
         {
             if (nodes.Count < RangeHealth.UsualReplicas)
                 context.Output.Line("With fewer than three nodes, the loss of one can lose data.");
+            if (backups is { } status)
+                context.Output.Line(DescribeBackups(status));
             answers[0].Items("warnings").ForEach(warning => context.Output.Line($"Warning: {warning}"));
             PrintNodes(context.Output, nodes);
             PrintStorage(context.Output, nodes);
@@ -79,6 +83,13 @@ internal sealed class StatusVerb()
                 : throw new JsonException($"It has no list of {name}.");
         }
     }
+
+    private static string DescribeBackups(JsonElement status) =>
+        (
+            status.Text("newest") is { Length: > 0 } name
+                ? $"The newest backup is {Shown.Seconds(status.Number("ageSeconds"))} old: {name}."
+                : "No backup has succeeded yet."
+        ) + (status.Number("everySeconds") is > 0 and var every ? $" One is due every {Shown.Seconds(every)}." : "");
 
     private static void PrintNodes(Output output, List<JsonElement> nodes)
     {

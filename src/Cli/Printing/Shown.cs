@@ -40,6 +40,14 @@ internal static partial class Shown
 
     public static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 
+    public static string Seconds(double seconds) =>
+        seconds switch
+        {
+            < 120 => $"{seconds:0} s",
+            < 7200 => $"{seconds / 60:0.#} min",
+            _ => $"{seconds / 3600:0.#} h",
+        };
+
     public static string Size(double bytes) =>
         bytes switch
         {

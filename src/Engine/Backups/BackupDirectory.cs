@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Backups;
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="path">The directory. The first backup creates it.</param>
-public sealed class BackupDirectory(IWalFileSystem files, string path)
+public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackupStore
 {
     /// <summary>The longest name.</summary>
     public const int MaxNameLength = 100;
@@ -24,13 +24,13 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
 
     /// <summary>The names of the files that are named like backups.</summary>
     public IEnumerable<string> Names() =>
-        files.DirectoryExists(path)
-            ? files
-                .ListFiles(path)
-                .Where(file => file.EndsWith(Extension, StringComparison.Ordinal))
-                .Select(file => file[..^Extension.Length])
-                .Where(IsName)
-            : [];
+        files.DirectoryExists(path) ? files.ListFiles(path).Select(NameOf).OfType<string>() : [];
+
+    /// <summary>The backup that a file is named like; null for another file.</summary>
+    internal static string? NameOf(string file) =>
+        file.EndsWith(Extension, StringComparison.Ordinal) && IsName(file[..^Extension.Length])
+            ? file[..^Extension.Length]
+            : null;
 
     /// <summary>Whether the name is taken.</summary>
     public bool Contains(string name) => files.FileExists(PathOf(name));
@@ -41,33 +41,13 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
 
     /// <summary>Returns a backup and all that it continues, the newest first.</summary>
     /// <exception cref="InvalidDataException">One of them is missing, or its manifest is damaged.</exception>
-    public IReadOnlyList<BackupFile> ChainOf(BackupFile newest)
-    {
-        List<BackupFile> chain = [newest];
-        while (chain[^1] is { Manifest.Since: { } link } later)
-        {
-            if (!IsName(link.Name))
-                throw later.Damaged("the backup that it continues has an invalid name");
-            if (!Contains(link.Name))
-                throw new InvalidDataException(
-                    $"{later.FileName} continues {link.Name}{Extension}, which is missing in its directory"
-                );
-            var earlier = Open(link.Name);
-            if (earlier.Manifest.Id != link.Id || earlier.Manifest.Timestamp >= later.Manifest.Timestamp)
-                throw new InvalidDataException(
-                    $"{later.FileName} continues {earlier.FileName}, but another backup has that name now"
-                );
-            chain.Add(earlier);
-        }
-
-        return chain;
-    }
+    public IReadOnlyList<BackupFile> ChainOf(BackupFile newest) => BackupChain.Of(newest, this.Find);
 
     /// <summary>Begins a backup under a temporary name.</summary>
     public BackupWriter Begin(Guid id)
     {
         DurableDirectory.Create(files, path);
-        return new(files.Create(TemporaryPathOf(id)));
+        return new(new FileSink(files.Create(TemporaryPathOf(id))));
     }
 
     /// <summary>Gives a finished backup its name, durably.</summary>
@@ -87,10 +67,61 @@ public sealed class BackupDirectory(IWalFileSystem files, string path)
             FilesInUse.Try(() => files.Delete(TemporaryPathOf(id))); // the next backup tries again
     }
 
+    IReadOnlyList<StoredBackup> IBackupStore.List() =>
+        [.. Names().Select(name => new StoredBackup(name, StampOf(name)))];
+
+    IBackupUpload IBackupStore.BeginUpload(BackupLink backup) => new Upload(this, backup);
+
+    void IBackupStore.DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now)
+    {
+        foreach (var backup in failed)
+            Discard(backup.Id);
+    }
+
+    void IBackupStore.Delete(string name)
+    {
+        if (Contains(name))
+            files.Delete(PathOf(name));
+        files.SyncDirectory(path);
+    }
+
+    /// <summary>The trailer has the hash of the manifest.</summary>
+    private string StampOf(string name)
+    {
+        try
+        {
+            using var file = files.OpenRead(PathOf(name));
+            var trailer = new byte[BackupFormat.TrailerBytes];
+            file.Read(Math.Max(0, file.Length - trailer.Length), trailer);
+            return $"{file.Length} {Convert.ToBase64String(trailer)}";
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return ""; // opening it will tell why
+        }
+    }
+
     private string TemporaryPathOf(Guid id) => Path.Combine(path, $"{id:N}.partial");
 
     private string PathOf(string name) =>
         IsName(name)
             ? Path.Combine(path, name + Extension)
             : throw new ArgumentException("This is no name of a backup.", nameof(name));
+
+    private sealed class Upload(BackupDirectory directory, BackupLink backup) : IBackupUpload
+    {
+        public BackupWriter Writer { get; } = directory.Begin(backup.Id);
+
+        public void Publish()
+        {
+            Writer.Dispose(); // Windows renames no open file
+            directory.Publish(backup.Id, backup.Name);
+        }
+
+        public void Dispose()
+        {
+            Writer.Dispose();
+            directory.Discard(backup.Id);
+        }
+    }
 }

@@ -10,20 +10,23 @@ namespace GrainDb.Engine.Backups;
 /// </summary>
 public sealed class BackupFile
 {
-    private readonly IWalFileSystem _files;
-    private readonly string _path;
+    private readonly Func<IBackupSource> _open;
 
     /// <summary>Reads and checks the manifest.</summary>
     public BackupFile(IWalFileSystem files, string path)
+        : this(Path.GetFileName(path), () => new FileSource(files.OpenRead(path))) { }
+
+    internal BackupFile(string fileName, Func<IBackupSource> open)
     {
-        ArgumentNullException.ThrowIfNull(files);
-        (_files, _path) = (files, path);
-        using var file = files.OpenRead(path);
+        (FileName, _open) = (fileName, open);
+        using var file = open();
         Manifest = ReadManifest(file);
     }
 
     /// <summary>The file's name, without its directory.</summary>
-    public string FileName => Path.GetFileName(_path);
+    public string FileName { get; }
+
+    internal string Name => Path.GetFileNameWithoutExtension(FileName);
 
     /// <summary>What it holds.</summary>
     public BackupManifest Manifest { get; }
@@ -36,16 +39,16 @@ public sealed class BackupFile
     /// </summary>
     public IEnumerable<byte[]> ReadBlocks(BackupPart part)
     {
-        using var file = _files.OpenRead(_path);
+        using var file = _open();
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var end = part.Blocks.Offset + part.Blocks.Length;
         for (var at = part.Blocks.Offset; at < end; )
         {
-            var header = Read(file, at, BackupFormat.BlockHeaderBytes);
+            var header = Read(file, at, BackupFormat.BlockHeaderBytes, end);
             var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
             if (length == 0 || length > Math.Min(end - at - header.Length, BackupFormat.MaxBlockBytes))
                 throw Damaged($"the block at byte {at} has a wrong length");
-            var block = Read(file, at + header.Length, (int)length);
+            var block = Read(file, at + header.Length, (int)length, end);
             if (Crc32C.Compute(block) != BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(sizeof(uint))))
                 throw Damaged($"the block at byte {at} has a wrong checksum");
             hash.AppendData(header);
@@ -60,7 +63,7 @@ public sealed class BackupFile
 
     internal InvalidDataException Damaged(string why) => new($"{FileName} is damaged: {why}");
 
-    private BackupManifest ReadManifest(IWalFile file)
+    private BackupManifest ReadManifest(IBackupSource file)
     {
         var trailerAt = file.Length - BackupFormat.TrailerBytes;
         var trailer = trailerAt < BackupFormat.Header.Length ? [] : Read(file, trailerAt, BackupFormat.TrailerBytes);
@@ -104,11 +107,20 @@ public sealed class BackupFile
         starts is [[], ..]
         && starts.Zip(starts.Skip(1)).All(pair => pair.First.AsSpan().SequenceCompareTo(pair.Second) < 0);
 
-    private byte[] Read(IWalFile file, long offset, int length)
+    private byte[] Read(IBackupSource file, long offset, int length, long upTo = 0)
     {
         var bytes = new byte[length];
-        return file.Read(offset, bytes) == length
+        return file.Read(offset, bytes, upTo) == length
             ? bytes
             : throw new InvalidDataException($"{FileName} is cut short before byte {offset + length}");
+    }
+
+    private sealed class FileSource(IWalFile file) : IBackupSource
+    {
+        public long Length => file.Length;
+
+        public int Read(long offset, Span<byte> destination, long upTo) => file.Read(offset, destination);
+
+        public void Dispose() => file.Dispose();
     }
 }

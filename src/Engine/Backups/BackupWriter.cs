@@ -9,16 +9,17 @@ namespace GrainDb.Engine.Backups;
 /// </summary>
 public sealed class BackupWriter : IDisposable
 {
-    /// <summary>One sync of everything at the end would stall the logs on the same disk.</summary>
-    private const int SyncEveryBytes = 8 << 20;
-
-    private readonly IWalFile _file;
+    private readonly IBackupSink? _sink;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private long _partStart = BackupFormat.Header.Length;
     private long _end = BackupFormat.Header.Length;
-    private long _unsynced;
+    private bool _hasHeader;
 
-    internal BackupWriter(IWalFile file) => _file = file;
+    /// <summary>Without a sink it only computes hashes.</summary>
+    internal BackupWriter(IBackupSink? sink) => _sink = sink;
+
+    /// <summary>The hash of the present part so far.</summary>
+    internal string PartHash => Convert.ToHexStringLower(_hash.GetCurrentHash());
 
     /// <summary>Adds a block of versions to the present part. Ignores an empty one.</summary>
     public void Append(ReadOnlySpan<byte> versions)
@@ -31,17 +32,14 @@ public sealed class BackupWriter : IDisposable
         header.UInt32(Crc32C.Compute(versions));
         Write(header.Written);
         Write(versions);
-        if (_unsynced < SyncEveryBytes)
-            return;
-        _file.SyncData();
-        _unsynced = 0;
     }
 
     /// <summary>Drops the blocks of the present part.</summary>
     public void RestartPart()
     {
         _hash.GetHashAndReset();
-        _file.SetLength(_end = _partStart);
+        _end = _partStart;
+        _sink?.Rewind();
     }
 
     /// <summary>Ends the present part, and begins the next one.</summary>
@@ -49,6 +47,7 @@ public sealed class BackupWriter : IDisposable
     {
         var extent = new BackupExtent(_partStart, _end - _partStart, Convert.ToHexStringLower(_hash.GetHashAndReset()));
         _partStart = _end;
+        _sink?.Mark();
         return extent;
     }
 
@@ -62,23 +61,28 @@ public sealed class BackupWriter : IDisposable
         tail.Int32(json.Length);
         tail.Bytes(SHA256.HashData(json));
         tail.Bytes(BackupFormat.End);
-        _file.Write(0, BackupFormat.Header);
-        _file.Write(_end, tail.Written);
-        _file.Sync();
+        Write(tail.Written);
+        _sink?.Finish();
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        _file.Dispose();
+        _sink?.Dispose();
         _hash.Dispose();
     }
 
     private void Write(ReadOnlySpan<byte> bytes)
     {
-        _file.Write(_end, bytes);
+        if (!_hasHeader)
+        {
+            _sink?.Write(BackupFormat.Header);
+            _sink?.Mark();
+            _hasHeader = true;
+        }
+
+        _sink?.Write(bytes);
         _hash.AppendData(bytes);
         _end += bytes.Length;
-        _unsynced += bytes.Length;
     }
 }

@@ -3,8 +3,8 @@ using GrainDb.Interfaces.Backups;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>
-/// A backup or restore. While a backup runs, leaders collect no versions. While a restore runs, it owns the hidden
-/// keyspaces that it names.
+/// A backup or restore. While a backup runs, leaders keep the versions that it needs. While a restore runs, it owns
+/// the hidden keyspaces that it names.
 /// </summary>
 /// <param name="Job">What callers see.</param>
 /// <param name="Silo">The silo that runs it. The job ends with this silo.</param>
@@ -19,6 +19,18 @@ internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset R
 
     /// <summary>Of a restore of everything; see <c>WriteFence</c>.</summary>
     public FenceState Fence { get; init; }
+
+    /// <summary>Of a job that failed. The error's text is no fit for the label of a metric.</summary>
+    public BackupFailureCause Cause { get; init; }
+}
+
+internal enum BackupFailureCause
+{
+    Other,
+    Store,
+    Keyspace,
+    Node,
+    Cancelled,
 }
 
 /// <summary>Whether a restore keeps the writes of clients away. The end of the job lifts its fence too.</summary>

@@ -69,7 +69,7 @@ internal sealed class BackupCleanUp(
             await catalog.UpdateAsync(
                 now =>
                     now.RunningJob is { } still && (still.Job.Id, still.RenewedAt) == (row.Job.Id, row.RenewedAt)
-                        ? [Put(still with { Job = failed })]
+                        ? [Put(still with { Job = failed, Cause = BackupFailureCause.Node })]
                         : [],
                 stopping
             )

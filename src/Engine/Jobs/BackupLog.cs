@@ -23,4 +23,20 @@ internal static partial class BackupLog
 
     [LoggerMessage(2203, LogLevel.Warning, "a failed backup or restore cannot be cleaned up yet: {Reason}")]
     public static partial void NotCleanedUp(ILogger logger, string reason);
+
+    [LoggerMessage(2204, LogLevel.Warning, "a scheduled backup cannot begin yet: {Reason}")]
+    public static partial void NotBegun(ILogger logger, string reason);
+
+    [LoggerMessage(2205, LogLevel.Information, "deleted {Count} backups that are older than BackupKeep")]
+    public static partial void Pruned(ILogger logger, int count);
+
+    [LoggerMessage(2206, LogLevel.Warning, "old backups cannot be deleted yet: {Reason}")]
+    public static partial void NotPruned(ILogger logger, string reason);
+
+    [LoggerMessage(
+        2207,
+        LogLevel.Warning,
+        "BackupEvery is not below the retention of keyspace '{Keyspace}', so some of its moments cannot be restored"
+    )]
+    public static partial void ShortRetention(ILogger logger, string keyspace);
 }

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
@@ -64,8 +65,17 @@ internal sealed class GarbageCollection(
     }
 
     /// <summary>The highest threshold that a range may have now.</summary>
-    public Timestamp AllowedIn(RangeDescriptor range) =>
-        IsHeld(range.Keyspace) ? Timestamp.Zero : clock.Now().Add(-KeyspaceOf(range).Retention);
+    public Timestamp AllowedIn(RangeDescriptor range)
+    {
+        var (now, retention) = (clock.Now(), KeyspaceOf(range).Retention);
+        var expired = now.Add(-retention);
+        if (catalog.Current is not { BackupJobs: [_, ..] rows })
+            return expired;
+
+        // A backup may still have to read the old versions, or a restore to write them.
+        var free = BackupSchedule.CollectableUpTo(rows.Select(row => row.Job), range.Keyspace, retention, now.ToTime());
+        return free < expired ? free : expired;
+    }
 
     /// <returns>The threshold in force.</returns>
     public async Task<Timestamp> CollectAsync(RangeLeader leader)
@@ -127,9 +137,6 @@ internal sealed class GarbageCollection(
         var reached = Timestamp.Later(leader.Replica.GetFigures().GcThreshold, KeyspaceOf(leader.Descriptor).CreatedAt);
         return reached.Add(LongestInterval) <= AllowedIn(leader.Descriptor);
     }
-
-    /// <summary>A backup still has to read the old versions, or a restore to write them.</summary>
-    private bool IsHeld(string keyspace) => catalog.Current?.RunningJob?.Job.Keyspaces.Contains(keyspace) ?? false;
 
     private KeyspaceDescriptor KeyspaceOf(RangeDescriptor range) =>
         catalog.Current?.FindKeyspace(range.Keyspace)?.Keyspace ?? SystemKeyspaces.MetaKeyspace;

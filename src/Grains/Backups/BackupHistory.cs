@@ -18,6 +18,26 @@ internal static class BackupHistory
         return Backups(jobs, BackupJobState.Failed).Count(row => row.Job.StartedAt > since);
     }
 
+    /// <summary>Null if a backup has succeeded since.</summary>
+    public static BackupJobRow? LastFailure(IReadOnlyList<BackupJobRow> jobs) =>
+        FailuresSinceSuccess(jobs) > 0 ? Backups(jobs, BackupJobState.Failed).MaxBy(row => row.Job.StartedAt) : null;
+
+    public static BackupStatus? StatusOf(CatalogSnapshot snapshot, DateTimeOffset now)
+    {
+        var (newest, failed) = (LastSuccess(snapshot.BackupJobs)?.Job, LastFailure(snapshot.BackupJobs)?.Job);
+        var every = ScheduleSettings.EveryOf(snapshot);
+        if (newest is null && failed is null && every is null)
+            return null;
+        return new()
+        {
+            Newest = newest?.Backup,
+            AgeSeconds = newest is null ? null : Math.Max(0, (long)(now - newest.StartedAt).TotalSeconds),
+            EverySeconds = (long?)every?.TotalSeconds,
+            LastError = failed?.Error,
+            ShortRetention = [.. ScheduleSettings.ShortRetention(snapshot, every)],
+        };
+    }
+
     /// <summary>
     /// The rows to delete when a job begins. The last success stays, however many jobs fail after it.
     /// </summary>

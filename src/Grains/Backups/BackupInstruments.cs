@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
@@ -26,6 +27,17 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : N
             "{backup}",
             "Backups that failed since the last success."
         );
+        meter.CreateObservableGauge(
+            "graindb.backup.last_failure",
+            LastFailure,
+            description: "1 for the cause for which the last backup failed, and 0 for the others."
+        );
+        meter.CreateObservableGauge(
+            "graindb.backup.interval",
+            Interval,
+            "s",
+            "Time between scheduled backups; 0 without a schedule."
+        );
     }
 
     private IEnumerable<Measurement<long>> LastSuccess()
@@ -33,9 +45,22 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : N
         if (meta.Current is not { } snapshot)
             yield break;
         var end = BackupHistory.LastSuccess(snapshot.BackupJobs)?.Job.EndedAt;
-        if (end is not null || _node.BackupDirectory is not null)
+        if (end is not null || _node.BackupDirectory is not null || ScheduleSettings.EveryOf(snapshot) is not null)
             yield return new(end?.ToUnixTimeSeconds() ?? 0);
     }
+
+    private IEnumerable<Measurement<int>> LastFailure()
+    {
+        var last = BackupHistory.LastFailure(meta.Current?.BackupJobs ?? [])?.Cause;
+        foreach (var cause in Enum.GetValues<BackupFailureCause>())
+            yield return new(
+                cause == last ? 1 : 0,
+                new KeyValuePair<string, object?>("cause", $"{cause}".ToLowerInvariant())
+            );
+    }
+
+    private IEnumerable<Measurement<double>> Interval() =>
+        meta.Current is { } snapshot ? [new(ScheduleSettings.EveryOf(snapshot)?.TotalSeconds ?? 0)] : [];
 
     private IEnumerable<Measurement<int>> Failures() =>
         meta.Current is { } snapshot ? [new(BackupHistory.FailuresSinceSuccess(snapshot.BackupJobs))] : [];

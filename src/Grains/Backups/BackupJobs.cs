@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
@@ -24,8 +25,26 @@ internal sealed class BackupJobs(
     /// <summary>Writes without an answer after which a change is given up.</summary>
     private const int MaxUnanswered = 5;
 
+    /// <summary>How long a request waits for a scheduled backup, which its caller could not foresee.</summary>
+    private static readonly TimeSpan ScheduleWait = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan SchedulePoll = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Returns a fresh view in which no job runs, or refuses.</summary>
+    public async Task<CatalogSnapshot> WaitForRoomAsync(CancellationToken cancellationToken)
+    {
+        for (var budget = new TimeBudget(time, ScheduleWait); ; await Task.Delay(SchedulePoll, time, cancellationToken))
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            if (snapshot.RunningJob is { } running && BackupSchedule.IsScheduled(running.Job) && !budget.IsOver)
+                continue;
+            RequireRoom(snapshot);
+            return snapshot;
+        }
+    }
+
     /// <summary>Refuses a new job if the cluster cannot run one now.</summary>
-    public static void RequireRoom(CatalogSnapshot snapshot)
+    private static void RequireRoom(CatalogSnapshot snapshot)
     {
         if (snapshot.RunningJob is { Job: var running })
             throw BackupFailures.Of(
@@ -131,13 +150,24 @@ internal sealed class BackupJobs(
     }
 
     /// <summary>Ends a job as failed. Does nothing if the job has ended.</summary>
-    public Task FailAsync(string id, string error, CancellationToken cancellationToken) =>
-        UpdateAsync(
-            id,
-            job => job with { State = BackupJobState.Failed, Error = error, EndedAt = time.GetUtcNow() },
-            _ => [],
+    public Task FailAsync(string id, BackupFailureCause cause, string error, CancellationToken cancellationToken)
+    {
+        return ChangeAsync(
+            snapshot =>
+                snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(Failed(row, time.GetUtcNow()))] : null,
+            nextRangeId: 0,
+            idempotency: null,
             cancellationToken
         );
+
+        BackupJobRow Failed(BackupJobRow row, DateTimeOffset now) =>
+            row with
+            {
+                Job = row.Job with { State = BackupJobState.Failed, Error = error, EndedAt = now },
+                RenewedAt = now,
+                Cause = cause,
+            };
+    }
 
     private async Task<BegunJob> RepeatedAsync(ReadOnlyMemory<byte> id, CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).FindJob(Encoding.UTF8.GetString(id.Span)) is { } job

@@ -12,7 +12,11 @@ internal static class BackupParts
         services.AddSingleton<BackupJobs>();
         services.AddSingleton<KeyspaceTransfer>();
         services.AddSingleton<RestoreSteps>();
-        services.AddSingleton<IBackups, NodeBackups>();
+        services.AddSingleton<NodeStore>();
+        services.AddSingleton<StoredBackups>();
+        services.AddSingleton<NodeBackups>();
+        services.AddSingleton<IBackups>(provider => provider.GetRequiredService<NodeBackups>());
+        services.AddJob<ScheduledBackups>();
         services.AddPart<JobRunner>();
         services.AddPart<BackupInstruments>();
     }

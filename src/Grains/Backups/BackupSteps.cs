@@ -17,7 +17,7 @@ internal sealed class BackupSteps(
     CatalogSnapshot snapshot,
     Timestamp at,
     BackupRequest request,
-    BackupManifest? previous
+    ContinuedBackup? previous
 )
 {
     /// <summary>The keyspaces that it saves.</summary>
@@ -68,42 +68,35 @@ internal sealed class BackupSteps(
             );
     }
 
-    public async Task RunAsync(JobRun run, BackupDirectory directory)
+    public async Task RunAsync(JobRun run, IBackupStore store)
     {
-        foreach (var failed in snapshot.BackupJobs.Where(row => row.Job.State == BackupJobState.Failed))
-            directory.Discard(Guid.Parse(failed.Job.Id));
-        var id = Guid.Parse(run.Job.Id);
-        try
+        var failed = snapshot
+            .BackupJobs.Select(row => row.Job)
+            .Where(job => job is { Kind: BackupJobKind.Backup, State: BackupJobState.Failed });
+        store.DiscardUploads([.. failed.Select(LinkOf)], at.ToTime());
+        var own = LinkOf(run.Job);
+        using (var upload = store.BeginUpload(own))
         {
-            using (var writer = directory.Begin(id))
-            {
-                var parts = new List<BackupPart>();
-                foreach (var name in Keyspaces)
-                    parts.Add(await SaveOrExplainAsync(run, writer, name));
-                writer.Finish(
-                    new(
-                        id,
-                        snapshot.Catalog.DatabaseId,
-                        at,
-                        snapshot.Catalog.NextRangeId,
-                        previous is null ? null : new(request.Since!, previous.Id),
-                        parts
-                    )
-                    {
-                        LeftOut = [.. All.Intersect(request.LeaveOut, StringComparer.Ordinal)],
-                    }
-                );
-            }
+            var parts = new List<BackupPart>();
+            foreach (var name in Keyspaces)
+                parts.Add(await SaveOrExplainAsync(run, upload.Writer, name));
+            upload.Writer.Finish(
+                new(own.Id, snapshot.Catalog.DatabaseId, at, snapshot.Catalog.NextRangeId, previous?.Link, parts)
+                {
+                    LeftOut = [.. All.Intersect(request.LeaveOut, StringComparer.Ordinal)],
+                }
+            );
 
+            // Pruning stops when it sees this job, but may have taken the chain between the request and then.
+            if (previous is not null && !store.Contains(previous.Link.Name))
+                throw new IOException($"backup '{previous.Link.Name}', which this one continues, was deleted");
             await run.ConfirmAsync();
-            directory.Publish(id, run.Job.Backup);
-        }
-        finally
-        {
-            directory.Discard(id);
+            upload.Publish();
         }
 
         await run.FinishAsync(_ => []);
+
+        static BackupLink LinkOf(BackupJob job) => new(job.Backup, Guid.Parse(job.Id));
     }
 
     private async Task<BackupPart> SaveOrExplainAsync(JobRun run, BackupWriter writer, string name)
@@ -125,13 +118,18 @@ internal sealed class BackupSteps(
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
-        if (
-            hasHistory
-            && FindContinued(previous?.Parts ?? [], map) is { } earlier
-            && await TrySaveChangesAsync(run, writer, map)
-        )
+        var earlier = FindContinued(previous?.Manifest.Parts ?? [], map);
+        if (earlier is not null && !hasHistory)
+            return PartOf(map, !await SaveIfChangedAsync(run, writer, map, earlier), at, writer.EndPart());
+        if (earlier is not null && await TrySaveChangesAsync(run, writer, map))
             return PartOf(map, isIncremental: true, earlier.HistoryFrom, writer.EndPart());
-        var from = hasHistory ? Timestamp.Zero : at;
+        var from = await SaveAllAsync(run, writer, map, hasHistory ? Timestamp.Zero : at);
+        return PartOf(map, isIncremental: false, from, writer.EndPart());
+    }
+
+    /// <returns>The earliest moment that the part has.</returns>
+    private async Task<Timestamp> SaveAllAsync(JobRun run, BackupWriter writer, KeyspaceMap map, Timestamp from)
+    {
         await foreach (var page in transfer.ReadAsync(run, map, from, at, changesOnly: false))
         {
             from = Timestamp.Later(from, page.GcThreshold);
@@ -139,7 +137,31 @@ internal sealed class BackupSteps(
             await run.PassAsync(page.Versions.Length);
         }
 
-        return PartOf(map, isIncremental: false, from, writer.EndPart());
+        return from;
+    }
+
+    /// <summary>
+    /// A keyspace without history cannot tell its changes. If it has the very bytes that the chain has, its part stays
+    /// empty. One that was idle last time is compared first, so that nothing travels to the store.
+    /// </summary>
+    private async Task<bool> SaveIfChangedAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart earlier)
+    {
+        var (saved, bytes) = (previous!.FullHashOf(earlier), run.Bytes);
+        if (earlier.IsIncremental)
+        {
+            using var comparing = new BackupWriter(sink: null);
+            await SaveAllAsync(run, comparing, map, at);
+            run.Bytes = bytes;
+            if (comparing.PartHash == saved)
+                return false;
+        }
+
+        await SaveAllAsync(run, writer, map, at);
+        if (writer.PartHash != saved || run.Bytes == bytes)
+            return true;
+        writer.RestartPart();
+        run.Bytes = bytes;
+        return false;
     }
 
     private static IEnumerable<LostInterval> LostOf(KeyspaceMap map) =>
@@ -150,9 +172,10 @@ internal sealed class BackupSteps(
     /// </returns>
     private async Task<bool> TrySaveChangesAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
-        await foreach (var page in transfer.ReadAsync(run, map, previous!.Timestamp, at, changesOnly: true))
+        var since = previous!.Manifest.Timestamp;
+        await foreach (var page in transfer.ReadAsync(run, map, since, at, changesOnly: true))
         {
-            if (page.GcThreshold > previous.Timestamp)
+            if (page.GcThreshold > since)
             {
                 writer.RestartPart();
                 return false;

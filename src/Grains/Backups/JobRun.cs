@@ -25,18 +25,19 @@ internal sealed class JobRun(
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
-    private long _bytes;
     private long _reportedAt = time.GetTimestamp();
     private long _pacedAt = time.GetTimestamp();
 
     public BackupJob Job => job;
+
+    public long Bytes { get; set; }
 
     public CancellationToken Stopping => stopping;
 
     /// <summary>Counts bytes, and waits until the rate allows them.</summary>
     public async Task PassAsync(long bytes)
     {
-        _bytes += bytes;
+        Bytes += bytes;
         if (
             TimeSpan.FromSeconds((double)bytes / bytesPerSecond) - time.GetElapsedTime(_pacedAt) is { Ticks: > 0 } early
         )
@@ -95,17 +96,18 @@ internal sealed class JobRun(
 
     /// <summary>Changes rows of the catalog, unless the job has ended.</summary>
     public Task ChangeAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>
-        jobs.UpdateAsync(job.Id, running => running with { Bytes = _bytes }, rows, stopping);
+        jobs.UpdateAsync(job.Id, running => running with { Bytes = Bytes }, rows, stopping);
 
     /// <inheritdoc cref="BackupJobs.SetFenceAsync"/>
     public Task SetFenceAsync(FenceState fence) => RetryAsync(() => jobs.SetFenceAsync(job.Id, fence, stopping));
 
     /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
     public Task FinishAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>
-        RepeatAsync(() => jobs.FinishAsync(job, _bytes, rows, stopping));
+        RepeatAsync(() => jobs.FinishAsync(job, Bytes, rows, stopping));
 
     /// <summary>Ends the job as failed, unless it has ended.</summary>
-    public Task FailAsync(string error) => RepeatAsync(() => jobs.FailAsync(job.Id, error, stopping));
+    public Task FailAsync(BackupFailureCause cause, string error) =>
+        RepeatAsync(() => jobs.FailAsync(job.Id, cause, error, stopping));
 
     /// <summary>
     /// Does not ask whether the job still runs, because an attempt without an answer may have ended it.

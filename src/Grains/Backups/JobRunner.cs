@@ -67,12 +67,18 @@ internal sealed class JobRunner(
         }
         catch (Exception exception) when (!run.Stopping.IsCancellationRequested)
         {
-            var isExpected =
-                exception is GrainDbException or InvalidDataException or IOException or UnauthorizedAccessException;
+            var cause = exception switch
+            {
+                InvalidDataException or IOException or UnauthorizedAccessException => BackupFailureCause.Store,
+                GrainDbException => BackupFailureCause.Keyspace,
+                _ => BackupFailureCause.Other,
+            };
+            var isExpected = cause != BackupFailureCause.Other;
             BackupLog.Failed(Logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
 
             // If this write fails too, the job ends by its silence.
             await run.FailAsync(
+                cause,
                 isExpected ? exception.AsDetail() : $"an unexpected error; the log of node {node.Name} has it"
             );
         }

@@ -1,21 +1,21 @@
-using System.Globalization;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
-using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Grains.Backups;
 
-/// <summary>Checks requests against this node's backup directory and the cluster, and begins their jobs.</summary>
+/// <summary>Checks requests against this node's store of backups and the cluster, and begins their jobs.</summary>
 internal sealed class NodeBackups(
     NodeOptions node,
-    IWalFileSystem files,
+    StoredBackups stored,
+    ICatalog catalog,
+    DatabaseTime time,
     MetaRequests meta,
     CoordinatorContext context,
     BackupJobs jobs,
@@ -24,13 +24,11 @@ internal sealed class NodeBackups(
     RestoreSteps restore
 ) : IBackups
 {
-    private BackupDirectory Directory =>
-        node.BackupDirectory is { } path
-            ? new(files, path)
-            : throw BackupFailures.Of(
-                ErrorCode.BackupConflict,
-                $"node {node.Name} has no directory for backups; start it with --backups DIR"
-            );
+    /// <summary>Whether the database has created its own keyspaces.</summary>
+    public static bool IsSetUp(CatalogSnapshot snapshot) =>
+        snapshot.Catalog.HadCache
+        && !BackupCleanUp.MissingDefaults(snapshot).Any()
+        && SystemKeyspaces.Later.All(keyspace => snapshot.FindActive(keyspace.Name) is not null);
 
     public async Task<BegunJob> BeginBackupAsync(
         BackupRequest request,
@@ -44,29 +42,50 @@ internal sealed class NodeBackups(
             throw BackupFailures.Invalid(
                 "an incremental backup is the history since the previous one, so it cannot be taken without history"
             );
-        var previous = request.Since is null ? null : ReadFiles(() => OpenChain("since", request.Since))[0].Manifest;
-        var at = await PresentSnapshot.SettleAsync(context, cancellationToken);
-        var name = CheckName(
-            "to",
-            request.To ?? at.ToTime().ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture)
-        );
-        if (Directory.Contains(name))
+        var store = stored.Store;
+        var chain = request.Since is null ? null : await OpenChainAsync("since", request.Since, cancellationToken);
+        var previous = chain is null ? null : new ContinuedBackup(chain[0].Manifest, [.. chain.Select(BackupEntry.Of)]);
+        if (request.To is { } to && await ContainsAsync(CheckName("to", to), cancellationToken))
             throw BackupFailures.Of(
                 ErrorCode.BackupConflict,
-                $"backup '{name}' exists, and backups are never overwritten; choose another name"
+                $"backup '{to}' exists, and backups are never overwritten; choose another name"
             );
-        var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot);
-        if (previous is not null && (previous.Database != snapshot.Catalog.DatabaseId || previous.Timestamp >= at))
+        var at = await PresentSnapshot.SettleAsync(context, cancellationToken);
+        var snapshot = await jobs.WaitForRoomAsync(cancellationToken);
+        if (previous?.Manifest is { } last && (last.Database != snapshot.Catalog.DatabaseId || last.Timestamp >= at))
             throw BackupFailures.Invalid(
                 $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
             );
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
         steps.CheckLeaveOut();
-        var job = NewJob(BackupJobKind.Backup, name, at, steps.Keyspaces);
+        var job = NewJob(BackupJobKind.Backup, request.To ?? BackupSchedule.TimeName(at), at, steps.Keyspaces);
         return await runner
-            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, Directory))
+            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, store))
             .WaitAsync(cancellationToken);
+    }
+
+    /// <summary>
+    /// Begins a backup if one is due. Only the job touches the store, so its row tells all nodes if the store fails.
+    /// </summary>
+    public async Task BeginScheduledAsync(BackupSchedule schedule, CancellationToken stopping)
+    {
+        var at = await PresentSnapshot.SettleAsync(context, stopping);
+        var snapshot = await meta.RefreshAsync(stopping);
+        if (!schedule.IsDue([.. snapshot.BackupJobs.Select(row => row.Job)], time.GetUtcNow()))
+            return;
+        var job = NewJob(BackupJobKind.Backup, BackupSchedule.NameAt(at), at, StepsAfter(previous: null).Keyspaces);
+        await runner.BeginAsync(job, nextRangeId: 0, idempotency: null, RunAsync).WaitAsync(stopping);
+
+        BackupSteps StepsAfter(ContinuedBackup? previous) => new(transfer, snapshot, at, new(To: null), previous);
+
+        async Task RunAsync(JobRun run)
+        {
+            var chain = schedule.ChainToContinue(await stored.ListAsync(run.Stopping), snapshot.Catalog.DatabaseId, at);
+            var previous = chain is [var newest, ..]
+                ? new ContinuedBackup(stored.Store.Open(newest.Name).Manifest, chain)
+                : null;
+            await StepsAfter(previous).RunAsync(run, stored.Store);
+        }
     }
 
     public async Task<BegunJob> BeginRestoreAsync(
@@ -77,26 +96,22 @@ internal sealed class NodeBackups(
     {
         if (await jobs.FindRepeatedAsync(idempotency, cancellationToken) is { } repeated)
             return repeated;
-        var chain = ReadFiles(() => OpenChain("from", request.From));
-        var snapshot = await meta.RefreshAsync(cancellationToken);
-        BackupJobs.RequireRoom(snapshot);
-        if (
-            !snapshot.Catalog.HadCache
-            || BackupCleanUp.MissingDefaults(snapshot).Any()
-            || SystemKeyspaces.Later.Any(keyspace => snapshot.FindActive(keyspace.Name) is null)
-        )
+        var name = await ResolveAsync(request, cancellationToken);
+        var chain = await OpenChainAsync("from", name, cancellationToken);
+        var snapshot = await jobs.WaitForRoomAsync(cancellationToken);
+        if (!IsSetUp(snapshot))
             throw BackupFailures.Of(
                 ErrorCode.Unavailable,
                 "the database is creating its own keyspaces; try again in a moment"
             );
-        var plan = ReadFiles(() => RestorePlan.Of(request, chain, snapshot, node.Region));
+        var plan = await ReadFilesAsync(() => Task.FromResult(RestorePlan.Of(request, chain, snapshot, node.Region)));
         var manifest = chain[0].Manifest;
         if (!context.Clock.TryReceive(manifest.Timestamp))
             throw BackupFailures.Invalid(
                 $"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, "
                     + "so versions would go back; correct the clocks, or wait"
             );
-        var job = NewJob(BackupJobKind.Restore, request.From, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
+        var job = NewJob(BackupJobKind.Restore, name, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
         return await runner
             .BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan))
             .WaitAsync(cancellationToken);
@@ -105,81 +120,75 @@ internal sealed class NodeBackups(
     public async Task<BackupList> ListAsync(CancellationToken cancellationToken)
     {
         var snapshot = await meta.RefreshAsync(cancellationToken);
-        var (found, problems) = (new List<(string Name, BackupManifest Manifest)>(), new List<string>());
-        foreach (var name in node.BackupDirectory is null ? [] : ReadFiles(Directory.Names))
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            try
-            {
-                found.Add((name, ReadFiles(() => Directory.Open(name)).Manifest));
-            }
-            catch (GrainDbException exception)
-            {
-                problems.Add(exception.Detail);
-            }
-        }
-
-        var (whole, views) = (new HashSet<BackupLink>(), new Stack<BackupView>());
-        foreach (var (name, manifest) in found.OrderBy(backup => backup.Manifest.Timestamp))
-        {
-            if (manifest.Since is { } since && !whole.Contains(since))
-            {
-                problems.Add($"{name}{BackupDirectory.Extension} continues a backup that is missing or not whole");
-                continue;
-            }
-
-            whole.Add(new(name, manifest.Id));
-            var (at, parts) = (manifest.Timestamp, manifest.Parts);
-            views.Push(
-                new(
-                    name,
-                    at.ToString(),
-                    at.ToTime(),
-                    manifest.Since?.Name,
-                    parts.Sum(part => part.Blocks.Length),
-                    [.. parts.Select(part => part.Keyspace.Name)]
-                )
-                {
-                    LeftOut = manifest.LeftOut,
-                }
+        var listing = node.BackupDirectory is null
+            ? new([])
+            : await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
+        var broken = listing
+            .Entries.Where(entry => !listing.IsWhole(entry))
+            .Select(entry =>
+                $"{entry.Name}{BackupDirectory.Extension} continues a backup that is missing or not whole"
             );
-        }
-
         return new(
-            [.. views],
-            problems,
+            [.. listing.Entries.Where(listing.IsWhole).Reverse().Select(ViewOf)],
+            [.. listing.Damaged, .. listing.Unread.Select(CannotRead), .. broken],
             [.. snapshot.BackupJobs.Select(row => row.Job).OrderByDescending(job => job.StartedAt)]
         );
     }
+
+    public BackupStatus? GetStatus() =>
+        catalog.Current is { } snapshot ? BackupHistory.StatusOf(snapshot, time.GetUtcNow()) : null;
 
     public async Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken) =>
         (await meta.RefreshAsync(cancellationToken)).FindJob(id);
 
     public async Task<BackupJob?> CancelAsync(string id, CancellationToken cancellationToken)
     {
-        await jobs.FailAsync(id, "the job was cancelled", cancellationToken);
+        await jobs.FailAsync(id, BackupFailureCause.Cancelled, "the job was cancelled", cancellationToken);
         return await GetJobAsync(id, cancellationToken);
     }
 
     private BackupJob NewJob(BackupJobKind kind, string backup, Timestamp at, IEnumerable<string> keyspaces) =>
-        new(
-            Guid.NewGuid().ToString("N"),
-            kind,
-            backup,
-            node.Name,
-            at.ToString(),
-            [.. keyspaces],
-            context.Time.GetUtcNow()
-        );
+        new(Guid.NewGuid().ToString("N"), kind, backup, node.Name, at.ToString(), [.. keyspaces], time.GetUtcNow());
 
-    private IReadOnlyList<BackupFile> OpenChain(string member, string name) =>
-        Directory.Contains(CheckName(member, name))
-            ? Directory.ChainOf(Directory.Open(name))
-            : throw BackupFailures.Of(
-                ErrorCode.BackupNotFound,
-                $"node {node.Name} has no file {name}{BackupDirectory.Extension} in its directory for backups; "
-                    + "if the nodes do not share it, ask the node that has the file"
-            );
+    private static BackupView ViewOf(BackupEntry entry) =>
+        new(
+            entry.Name,
+            entry.Timestamp.ToString(),
+            entry.Timestamp.ToTime(),
+            entry.Since?.Name,
+            entry.Bytes,
+            entry.Keyspaces
+        )
+        {
+            LeftOut = entry.LeftOut,
+        };
+
+    /// <summary>A backup that an operator has named <c>latest</c> keeps that name.</summary>
+    private async Task<string> ResolveAsync(RestoreRequest request, CancellationToken cancellationToken)
+    {
+        if (request.From != LatestBackup.Name || await ContainsAsync(request.From, cancellationToken))
+            return request.From;
+        var listing = await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
+        if (listing.Unread is [var why, ..])
+            throw BackupFailures.Of(ErrorCode.BackupConflict, $"{CannotRead(why)}; name the backup to restore");
+        var snapshot = await meta.RefreshAsync(cancellationToken);
+        return LatestBackup.Choose(listing, snapshot.Catalog.DatabaseId, request).Name;
+    }
+
+    private Task<bool> ContainsAsync(string name, CancellationToken cancellationToken) =>
+        ReadFilesAsync(() => stored.ReadAsync(store => store.Contains(name), cancellationToken));
+
+    private async Task<IReadOnlyList<BackupFile>> OpenChainAsync(
+        string member,
+        string name,
+        CancellationToken cancellationToken
+    ) =>
+        await ReadFilesAsync(() => stored.FindChainAsync(CheckName(member, name), cancellationToken))
+        ?? throw BackupFailures.Of(
+            ErrorCode.BackupNotFound,
+            $"node {node.Name} has no file {name}{BackupDirectory.Extension} in its directory for backups; "
+                + "if the nodes do not share it, ask the node that has the file"
+        );
 
     private static string CheckName(string member, string name) =>
         BackupDirectory.IsName(name)
@@ -189,11 +198,13 @@ internal sealed class NodeBackups(
                     + $"1 to {BackupDirectory.MaxNameLength} of a-z A-Z 0-9 - _ . beginning with a letter or digit"
             );
 
-    private T ReadFiles<T>(Func<T> read)
+    private string CannotRead(string why) => $"node {node.Name} cannot read its backups: {why}";
+
+    private async Task<T> ReadFilesAsync<T>(Func<Task<T>> read)
     {
         try
         {
-            return read();
+            return await read();
         }
         catch (InvalidDataException exception)
         {
@@ -201,10 +212,7 @@ internal sealed class NodeBackups(
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw BackupFailures.Of(
-                ErrorCode.Unavailable,
-                $"node {node.Name} cannot read its backups: {exception.Message}"
-            );
+            throw BackupFailures.Of(ErrorCode.Unavailable, CannotRead(exception.Message));
         }
     }
 }

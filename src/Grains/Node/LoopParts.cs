@@ -1,3 +1,5 @@
+using GrainDb.Engine.Drivers;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Loops;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -13,6 +15,19 @@ internal static class LoopParts
         services.AddSingleton<T>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new Participant(
             provider.GetRequiredService<T>()
+        ));
+    }
+
+    /// <summary>Registers a job that needs parts of the host. The engine's node lists the others.</summary>
+    public static void AddJob<T>(this IServiceCollection services)
+        where T : class, IJob
+    {
+        services.AddSingleton<T>();
+        services.AddKeyedSingleton(typeof(T).Name, (provider, _) =>
+            ActivatorUtilities.CreateInstance<JobDriver>(provider, provider.GetRequiredService<T>())
+        );
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new Participant(
+            provider.GetRequiredKeyedService<JobDriver>(typeof(T).Name)
         ));
     }
 

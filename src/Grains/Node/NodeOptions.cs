@@ -1,3 +1,4 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Grains.Node;
@@ -70,10 +71,25 @@ public sealed class NodeOptions : INodeSettings
     public TimeSpan BalanceAfter { get; set; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The directory in which this node writes and reads backups; null if it does neither. Requests reach no file
-    /// outside it.
+    /// The directory or <c>s3://BUCKET/PREFIX</c> in which this node writes and reads backups; null if it does
+    /// neither. Requests reach no file outside it.
     /// </summary>
     public string? BackupDirectory { get; set; }
+
+    /// <summary>The time between scheduled backups, at least 10 s; null for none.</summary>
+    public TimeSpan? BackupEvery { get; set; }
+
+    /// <summary>The time between the schedule's full backups; one day by default.</summary>
+    public TimeSpan BackupFullEvery { get; set; } = BackupSchedule.DefaultFullEvery;
+
+    /// <summary>The schedule keeps every moment that young restorable; seven days by default.</summary>
+    public TimeSpan BackupKeep { get; set; } = BackupSchedule.DefaultKeep;
+
+    /// <summary>The URL of the store for an <c>s3://</c> address; null for AWS.</summary>
+    public string? S3Endpoint { get; set; }
+
+    /// <summary>The region of the bucket; null for the one that the AWS SDK finds.</summary>
+    public string? S3Region { get; set; }
 
     /// <summary>The most bytes a second that a backup or restore on this node moves.</summary>
     public long BackupBytesPerSecond { get; set; } = DefaultBackupBytesPerSecond;

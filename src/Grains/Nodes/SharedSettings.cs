@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Engine.Catalog;
+using GrainDb.Grains.Backups;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas.Http;
@@ -21,7 +22,10 @@ internal sealed partial class SharedSettings(NodeOptions node, LiveNodes live, I
     private IReadOnlyList<string> _logged = [];
 
     public static IReadOnlyDictionary<string, string> Of(NodeOptions node) =>
-        new Dictionary<string, string>(node.SharedHostSettings, StringComparer.Ordinal)
+        new Dictionary<string, string>(
+            node.SharedHostSettings.Concat(ScheduleSettings.ForRow(node)),
+            StringComparer.Ordinal
+        )
         {
             ["MaxValueBytes"] = $"{node.MaxValueBytes}",
             ["SagaRetentionHours"] = FormattableString.Invariant($"{node.SagaRetention.TotalHours}"),

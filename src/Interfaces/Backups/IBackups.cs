@@ -14,7 +14,7 @@ public sealed record BackupRequest(string? To, bool History = true, string? Sinc
 }
 
 /// <summary>What to restore.</summary>
-/// <param name="From">Name of the backup.</param>
+/// <param name="From">Name of the backup, or <c>latest</c>.</param>
 /// <param name="At">The moment; zero for that of the backup.</param>
 /// <param name="Keyspace">One keyspace; null for all.</param>
 /// <param name="As">A new name for this keyspace; null for the old one.</param>
@@ -26,8 +26,8 @@ public sealed record RestoreRequest(string From, Timestamp At = default, string?
 public sealed record BegunJob(BackupJob Job, bool IsRepeated);
 
 /// <summary>
-/// Backups in the backup directory of this node. A cluster runs one backup or restore at a time, on the node that was
-/// asked. Failures are <see cref="Errors.GrainDbException"/>.
+/// Backups in the directory or bucket of this node. A cluster runs one backup or restore at a time, on the node that
+/// was asked. Failures are <see cref="Errors.GrainDbException"/>.
 /// </summary>
 public interface IBackups
 {
@@ -47,6 +47,9 @@ public interface IBackups
 
     /// <summary>Lists the backups of this node, and the jobs of the cluster.</summary>
     Task<BackupList> ListAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns null if the cluster has no schedule, and has never tried a backup.</summary>
+    BackupStatus? GetStatus() => null;
 
     /// <summary>Returns a job of any node; null if there is none, or it ended long ago.</summary>
     Task<BackupJob?> GetJobAsync(string id, CancellationToken cancellationToken);

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using GrainDb.Api.Requests;
+using GrainDb.Engine.Backups;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
 using static GrainDb.Membership.Starting.NodeAddressing;
@@ -98,6 +100,19 @@ internal static class SettingRules
 
     public static string FullPath(string text) =>
         text.Length == 0 || text.Contains('\0') ? throw new FormatException("must be a directory") : Resolve(text);
+
+    public static string? BackupPlace(string text) =>
+        text.Length == 0 ? null
+        : BucketAddress.IsOne(text) ? BucketAddress.Parse(text, endpoint: null, region: null).ToString()
+        : FullPath(text);
+
+    public static TimeSpan BackupTime(SettingText text) =>
+        Duration.TryParse(text.Value, out var time) && time >= BackupSchedule.Shortest && time <= BackupSchedule.Longest
+            ? time
+            : throw new FormatException(
+                $"must be from {Duration.Format(BackupSchedule.Shortest)} to "
+                    + $"{Duration.Format(BackupSchedule.Longest)}, a whole number with s, m, h or d"
+            );
 
     public static string? OptionalFile(string text) =>
         text.Length == 0 ? null

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using GrainDb.Api.Requests;
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Grains.Hosting;
@@ -325,14 +327,65 @@ public static class Settings
         Format = megabytes => megabytes == 0 ? "auto" : megabytes.ToString(CultureInfo.InvariantCulture),
     };
 
-    public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text =>
-        text.Value.Length == 0 ? null : FullPath(text.Value)
-    )
+    public static readonly Setting<string?> Backups = new("Backups", SettingScope.Both, text => BackupPlace(text.Value))
     {
         Option = "--backups",
         Placeholder = "DIR",
         Default = "",
-        Help = "directory of backups; without it the server neither backs up nor restores",
+        MayBeSecret = true,
+        Help = "directory of backups, or s3://BUCKET/PREFIX; without it the server neither backs up\nnor restores",
+    };
+
+    public static readonly Setting<TimeSpan?> BackupEvery = new("BackupEvery", SettingScope.Both, text =>
+        text.Value.Length == 0 ? null
+        : text.Others.Get(Backups) is null ? throw new FormatException($"needs {Backups.Option}")
+        : BackupTime(text)
+    )
+    {
+        Option = "--backup-every",
+        Placeholder = "TIME",
+        Default = "",
+        Format = every => Duration.Format(every!.Value),
+        Help = "take a backup so often, as in 5m",
+    };
+
+    public static readonly Setting<TimeSpan> BackupFullEvery = new("BackupFullEvery", SettingScope.Both, BackupTime)
+    {
+        Option = "--backup-full-every",
+        Placeholder = "T",
+        Default = Duration.Format(BackupSchedule.DefaultFullEvery),
+        Format = Duration.Format,
+        Help = "how often one of these is full; the others have only the changes",
+    };
+
+    public static readonly Setting<TimeSpan> BackupKeep = new("BackupKeep", SettingScope.Both, BackupTime)
+    {
+        Option = "--backup-keep",
+        Placeholder = "TIME",
+        Default = Duration.Format(BackupSchedule.DefaultKeep),
+        Format = Duration.Format,
+        Help = "delete those that only older moments need",
+    };
+
+    public static readonly Setting<string?> S3Endpoint = new("S3Endpoint", SettingScope.Both, text =>
+        BucketAddress.CheckEndpoint(text.Value)
+    )
+    {
+        Option = "--s3-endpoint",
+        Placeholder = "URL",
+        Default = "",
+        MayBeSecret = true,
+        Help = "the store of an s3:// address, if it is not AWS",
+    };
+
+    public static readonly Setting<string?> S3Region = new("S3Region", SettingScope.Both, text =>
+        BucketAddress.CheckRegion(text.Value)
+    )
+    {
+        Option = "--s3-region",
+        Placeholder = "NAME",
+        Default = "",
+        Help = "the region of its bucket, in place of AWS_REGION",
     };
 
     public static readonly Setting<int> BackupMegabytesPerSecond = new(
@@ -492,6 +545,11 @@ public static class Settings
         DeadNodeMinutes,
         StaleKeySeconds,
         Backups,
+        BackupEvery,
+        BackupFullEvery,
+        BackupKeep,
+        S3Endpoint,
+        S3Region,
         BackupMegabytesPerSecond,
         LogLevel,
         LogFormat,

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Membership.Starting;
@@ -46,6 +47,8 @@ public static class DataDirectories
     /// </summary>
     public static async Task<string?> CheckBackupsAsync(string directory)
     {
+        if (BucketAddress.IsOne(directory))
+            return null; // the first backup tells
         var checking = Task.Run(() => FilePermissions.OfProcess.CheckBackups(directory));
         await ((Task)checking).WaitAsync(BackupsTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var problem = checking.IsCompleted

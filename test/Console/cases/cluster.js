@@ -43,6 +43,14 @@ export function clusterCases() {
         await tab.page.getByRole('heading', { name: 'Warnings', exact: true }).waitFor();
     });
 
+    scenario('the overview shows how the backups go', { role: 'reader' }, async tab => {
+        const backups = { newest: 'monday', ageSeconds: 600, everySeconds: 300, lastError: 'the disk is full' };
+        const json = { ...(await cluster.call('GET', '/v1/nodes')), backups };
+        await tab.page.route('**/v1/nodes', route => route.fulfill({ json }));
+        await tab.sees('10 min old: monday', 'Backups');
+        await tab.sees('The last attempt failed: the disk is full', 'Backups');
+    });
+
     scenario('one region needs no table', { role: 'admin' }, async tab => {
         await tab.link('Regions').click();
         await tab.sees('The region local has 3 nodes', 'This database has one region');

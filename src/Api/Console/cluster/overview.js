@@ -12,7 +12,7 @@ import { addReading, METRIC } from './metrics.js';
 import { knownNodesCard, nodesCard } from './nodes.js';
 import { operationsCard } from './operations.js';
 import { isCutOff } from './reach.js';
-import { watchNodes, watchOperations, watchRanges, watchRegionsOf, watchWarnings } from './sources.js';
+import { watchBackups, watchNodes, watchOperations, watchRanges, watchRegionsOf, watchWarnings } from './sources.js';
 import { storageCard } from './storage.js';
 import { CUT_OFF, verdictOf } from './verdict.js';
 
@@ -60,6 +60,7 @@ export function overviewPage({ list }) {
         stuck.length > 0 && card('Sagas that wait for a person', sagaTable(stuck.slice(0, MAX_SHOWN_ROWS))),
         !isAlone && operationsCard(MAX_SHOWN_ROWS),
         !isAlone && storageCard(),
+        !sources.nodes.error && backupsCard(watchBackups().value),
     ];
 }
 
@@ -119,6 +120,16 @@ const warningsCard = () =>
             warnings.length > 0 ? warnings.map(warning => h('p', fullText(warning))) : empty('No warnings.'),
         ),
     );
+
+function backupsCard(backups) {
+    if (!backups) return false;
+    const { newest, ageSeconds, everySeconds, lastError } = backups;
+    return card('Backups', [
+        h('p', newest ? `The newest backup is ${duration(ageSeconds)} old: ${newest}` : 'No backup has succeeded yet.'),
+        Boolean(lastError) && h('p', fullText(`The last attempt failed: ${lastError}`)),
+        note(everySeconds ? `The cluster takes one every ${duration(everySeconds)}.` : 'The cluster has no schedule.'),
+    ]);
+}
 
 const requestsCard = source =>
     card(

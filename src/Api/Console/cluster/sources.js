@@ -8,6 +8,7 @@ const member = (source, name) => ({ ...source, value: source.value?.[name] });
 
 export const watchNodes = () => member(watch('/v1/nodes'), 'nodes');
 export const watchWarnings = () => member(watch('/v1/nodes'), 'warnings');
+export const watchBackups = () => member(watch('/v1/nodes'), 'backups');
 export const watchRegions = () => watch('regions', async () => (await get('/v1/regions')).regions);
 export const watchOperations = () => watch('operations', async () => (await get('/v1/operations')).operations);
 

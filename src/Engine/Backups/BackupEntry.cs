@@ -1,0 +1,45 @@
+using GrainDb.Interfaces.Keys;
+
+namespace GrainDb.Engine.Backups;
+
+/// <summary>What decisions need of a manifest. A node keeps thousands, so it lacks the bounds of the ranges.</summary>
+internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Timestamp, BackupLink? Since)
+{
+    public string Name => Link.Name;
+
+    public bool IsScheduled => Name == BackupSchedule.NameAt(Timestamp);
+
+    public long Bytes { get; init; }
+
+    public IReadOnlyList<string> Keyspaces { get; init; } = [];
+
+    public IReadOnlyList<string> LeftOut { get; init; } = [];
+
+    /// <summary>Whether it has versions in a keyspace of users.</summary>
+    public bool HasKeys { get; init; }
+
+    /// <summary>When its oldest keyspace was created.</summary>
+    public Timestamp CreatedAt { get; init; }
+
+    /// <summary>The hashes of its full parts, by their incarnations.</summary>
+    public IReadOnlyList<KeyValuePair<long, string>> FullParts { get; init; } = [];
+
+    public static BackupEntry Of(BackupFile file)
+    {
+        var (manifest, parts) = (file.Manifest, file.Manifest.Parts);
+        return new(new(file.Name, manifest.Id), manifest.Database, manifest.Timestamp, manifest.Since)
+        {
+            Bytes = parts.Sum(part => part.Blocks.Length),
+            Keyspaces = [.. parts.Select(part => part.Keyspace.Name)],
+            LeftOut = manifest.LeftOut,
+            HasKeys = parts.Any(part => !part.Keyspace.IsSystem && part.Blocks.Length > 0),
+            CreatedAt = parts.Select(part => part.Keyspace.CreatedAt).DefaultIfEmpty().Min(),
+            FullParts =
+            [
+                .. parts
+                    .Where(part => !part.IsIncremental)
+                    .Select(part => KeyValuePair.Create(part.Incarnation, part.Blocks.Sha256)),
+            ],
+        };
+    }
+}

@@ -1,0 +1,21 @@
+namespace GrainDb.Engine.Backups;
+
+/// <summary>Deliberate errors of the schedule. See <c>DeliberateError</c>.</summary>
+internal static class BackupFaults
+{
+#if DEBUG
+    public static readonly DeliberateError
+#else
+    public const bool // false, so that the compiler leaves their branches out
+#endif
+        // A chain goes as soon as a newer one has begun.
+        PruneYoungChains = new(),
+        // Pruning begins with a chain's full backup.
+        PruneOldestFirst = new(),
+        // Pruning takes the scheduled backups of all databases for its own.
+        PruneAnyDatabase = new(),
+        // A chain goes although an operator's backup continues it.
+        PruneContinued = new(),
+        // A backup continues a chain that lacks a file.
+        ContinueBroken = new();
+}

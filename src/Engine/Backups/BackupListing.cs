@@ -1,0 +1,40 @@
+namespace GrainDb.Engine.Backups;
+
+/// <summary>The backups of a store at one time, and their chains. Pure.</summary>
+internal sealed class BackupListing
+{
+    private readonly Dictionary<BackupLink, Place> _places = [];
+
+    public BackupListing(IEnumerable<BackupEntry> entries)
+    {
+        Entries = [.. entries.OrderBy(entry => entry.Timestamp)];
+        foreach (var entry in Entries)
+        {
+            var previous = entry.Since is null ? null : _places.GetValueOrDefault(entry.Since);
+            _places[entry.Link] = new(entry, previous, previous?.First ?? entry);
+        }
+    }
+
+    /// <summary>Those whose manifests are sound, the oldest first.</summary>
+    public IReadOnlyList<BackupEntry> Entries { get; }
+
+    /// <summary>What is wrong with each file that has no sound manifest.</summary>
+    public IReadOnlyList<string> Damaged { get; init; } = [];
+
+    /// <summary>Why files could not be read. They may be sound, and continue any chain.</summary>
+    public IReadOnlyList<string> Unread { get; init; } = [];
+
+    /// <summary>The oldest backup that the links reach: the full one, unless the chain is broken.</summary>
+    public BackupEntry FirstOf(BackupEntry entry) => _places[entry.Link].First;
+
+    public bool IsWhole(BackupEntry entry) => FirstOf(entry).Since is null;
+
+    /// <summary>A backup and those that it continues, the newest first.</summary>
+    public IEnumerable<BackupEntry> ChainOf(BackupEntry entry)
+    {
+        for (var place = _places[entry.Link]; place is not null; place = place.Previous)
+            yield return place.Entry;
+    }
+
+    private sealed record Place(BackupEntry Entry, Place? Previous, BackupEntry First);
+}

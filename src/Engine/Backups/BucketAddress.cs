@@ -1,0 +1,52 @@
+namespace GrainDb.Engine.Backups;
+
+/// <summary>
+/// Opens a bucket. The package <c>GrainDb.Backups.S3</c> registers it, so that only it needs the SDK.
+/// </summary>
+internal delegate IBackupStore BucketOpener(BucketAddress address);
+
+/// <summary>
+/// A place in S3. A wrong text is a <see cref="FormatException"/> that does not repeat it, because it may have a key.
+/// </summary>
+/// <param name="Bucket">The bucket.</param>
+/// <param name="Prefix">Empty, or ends with a slash.</param>
+/// <param name="Endpoint">Null for AWS.</param>
+/// <param name="Region">Null for the region that the SDK finds.</param>
+internal sealed record BucketAddress(string Bucket, string Prefix, string? Endpoint, string? Region)
+{
+    private const string Scheme = "s3://";
+    private const int MaxPrefixLength = 512;
+
+    public static bool IsOne(string? text) => text?.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) == true;
+
+    public static BucketAddress Parse(string text, string? endpoint, string? region)
+    {
+        var parts = text[Scheme.Length..].TrimEnd('/').Split('/');
+        var prefix = string.Concat(parts.Skip(1).Select(part => part + "/"));
+        return parts[0].Length is >= 3 and <= 63 && prefix.Length <= MaxPrefixLength && Array.TrueForAll(parts, IsWord)
+            ? new(parts[0], prefix, CheckEndpoint(endpoint), CheckRegion(region))
+            : throw new FormatException(
+                "the address must be s3://BUCKET or s3://BUCKET/PREFIX, of a-z A-Z 0-9 - _ . = and without keys; "
+                    + $"a bucket has 3 to 63 characters, and a prefix at most {MaxPrefixLength}"
+            );
+    }
+
+    public static string? CheckEndpoint(string? text) =>
+        string.IsNullOrEmpty(text) ? null
+        : !text.AsSpan().ContainsAny("@?#")
+        && Uri.TryCreate(text, UriKind.Absolute, out var url)
+        && url.Scheme is "http" or "https"
+            ? url.AbsoluteUri.TrimEnd('/')
+        : throw new FormatException("the S3 endpoint must be an http:// or https:// URL without keys or a query");
+
+    public static string? CheckRegion(string? text) =>
+        string.IsNullOrEmpty(text) ? null
+        : IsWord(text) ? text
+        : throw new FormatException("the S3 region must be a name like eu-central-1");
+
+    public override string ToString() =>
+        $"{Scheme}{Bucket}/{Prefix}".TrimEnd('/') + (Endpoint is null ? "" : $" at {Endpoint}");
+
+    private static bool IsWord(string text) =>
+        text is not ("" or "." or "..") && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '=');
+}

@@ -1,0 +1,66 @@
+namespace GrainDb.Engine.Backups;
+
+/// <summary>
+/// Where backups are kept: a directory or a bucket. A backup has its name only when it is whole and durable, and never
+/// changes. Every call blocks. A failure is an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
+/// </summary>
+internal interface IBackupStore
+{
+    IReadOnlyList<StoredBackup> List();
+
+    bool Contains(string name);
+
+    /// <summary>Reads the manifest of a backup.</summary>
+    /// <exception cref="FileNotFoundException">There is no such backup.</exception>
+    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    BackupFile Open(string name);
+
+    IBackupUpload BeginUpload(BackupLink backup);
+
+    /// <summary>Removes what these failed jobs have left. Other databases may be uploading to the same store.</summary>
+    void DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now);
+
+    /// <summary>Deletes a backup durably, if it exists.</summary>
+    void Delete(string name);
+}
+
+/// <summary>A file that is named like a backup.</summary>
+/// <param name="Name">The backup's name.</param>
+/// <param name="Stamp">Differs if another file takes the name.</param>
+internal sealed record StoredBackup(string Name, string Stamp);
+
+/// <summary>The bytes of a stored backup.</summary>
+internal interface IBackupSource : IDisposable
+{
+    long Length { get; }
+
+    /// <summary>Returns fewer bytes only at the end. The caller will read on to <paramref name="upTo"/>.</summary>
+    int Read(long offset, Span<byte> destination, long upTo);
+}
+
+/// <summary>Takes the bytes of a backup in their order.</summary>
+internal interface IBackupSink : IDisposable
+{
+    void Write(ReadOnlySpan<byte> bytes);
+
+    void Mark();
+
+    /// <summary>Drops what was written since the last mark.</summary>
+    void Rewind();
+
+    /// <summary>Makes all bytes durable. No write follows.</summary>
+    void Finish();
+}
+
+/// <summary>A backup that has no name yet. Disposing discards it, unless it was published.</summary>
+internal interface IBackupUpload : IDisposable
+{
+    BackupWriter Writer { get; }
+
+    /// <summary>Gives the finished backup its name.</summary>
+    /// <exception cref="IOException">The name is taken.</exception>
+    void Publish();
+}
+
+/// <summary>The store as a whole fails, so its other files need not be tried.</summary>
+internal sealed class BackupStoreException(string message) : IOException(message);

@@ -1,0 +1,109 @@
+using System.Collections.Concurrent;
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Time;
+using GrainDb.Grains.Node;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>
+/// Reads the manifests of this node's store, and remembers each while its file stays the same. One reading runs at a
+/// time, on threads of its own, so a store that hangs takes none from requests. A reading outlasts a caller that gives
+/// up, and the next caller profits from it.
+/// </summary>
+internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
+{
+    /// <summary>A week has two thousand backups, and each manifest takes a round trip or two.</summary>
+    private const int MaxAtOnce = 16;
+
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly ConcurrentDictionary<StoredBackup, BackupEntry> _known = new();
+
+    public IBackupStore Store => nodeStore.Get();
+
+    public Task<BackupListing> ListAsync(CancellationToken cancellationToken) => ReadAsync(List, cancellationToken);
+
+    /// <summary>
+    /// Returns a backup and all that it continues, the newest first; null if there is no such backup.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The chain is not whole.</exception>
+    public Task<IReadOnlyList<BackupFile>?> FindChainAsync(string name, CancellationToken cancellationToken) =>
+        ReadAsync(store => store.Find(name) is { } newest ? ChainOf(store, newest) : null, cancellationToken);
+
+    public async Task<T> ReadAsync<T>(Func<IBackupStore, T> read, CancellationToken cancellationToken)
+    {
+        var store = Store;
+        await _turn.WaitAsync(cancellationToken);
+        var reading = InTurnAsync();
+        reading.Ignore();
+        return await reading.WaitAsync(cancellationToken);
+
+        async Task<T> InTurnAsync()
+        {
+            try
+            {
+                return await PoolScheduler.Instance.RunLongAsync(() => read(store));
+            }
+            finally
+            {
+                _turn.Release();
+            }
+        }
+    }
+
+    public void Dispose() => _turn.Dispose();
+
+    private static void ForEach<T>(IEnumerable<T> items, Action<T> read)
+    {
+        var left = new ConcurrentQueue<T>(items);
+        IScheduler threads = PoolScheduler.Instance;
+        var readers = Enumerable.Range(0, Math.Min(left.Count, MaxAtOnce)).Select(_ => threads.RunLongAsync(ReadSome));
+        Task.WhenAll(readers).GetAwaiter().GetResult();
+
+        void ReadSome()
+        {
+            while (left.TryDequeue(out var item))
+                read(item);
+        }
+    }
+
+    /// <summary>The listing only tells which files to open together. Their own links decide.</summary>
+    private IReadOnlyList<BackupFile> ChainOf(IBackupStore store, BackupFile newest)
+    {
+        if (newest.Manifest.Since is not { } since)
+            return [newest];
+        var (listing, opened) = (List(store), new ConcurrentDictionary<string, BackupFile?>(StringComparer.Ordinal));
+        var earlier = listing.Entries.Where(entry => entry.Link == since).SelectMany(listing.ChainOf);
+        ForEach(earlier, entry => opened[entry.Name] = store.Find(entry.Name));
+        return BackupChain.Of(newest, name => opened.GetValueOrDefault(name) ?? store.Find(name));
+    }
+
+    private BackupListing List(IBackupStore store)
+    {
+        var stored = store.List();
+        foreach (var gone in _known.Keys.Except(stored))
+            _known.TryRemove(gone, out _);
+        var (damaged, unread) = (new ConcurrentQueue<string>(), new ConcurrentQueue<string>());
+        ForEach(stored.Where(file => !_known.ContainsKey(file)), file =>
+        {
+            try
+            {
+                if (store.Find(file.Name) is { } found)
+                    _known[file] = BackupEntry.Of(found);
+            }
+            catch (InvalidDataException exception)
+            {
+                damaged.Enqueue(exception.Message);
+            }
+            catch (Exception exception)
+                when (exception is (IOException and not BackupStoreException) or UnauthorizedAccessException)
+            {
+                unread.Enqueue(exception.Message);
+            }
+        });
+        return new(_known.Values)
+        {
+            Damaged = [.. damaged.Order(StringComparer.Ordinal)],
+            Unread = [.. unread.Order(StringComparer.Ordinal)],
+        };
+    }
+}

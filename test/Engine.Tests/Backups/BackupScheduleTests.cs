@@ -1,0 +1,210 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Backups;
+
+public sealed class BackupScheduleTests
+{
+    private static readonly DateTimeOffset Start = new(2026, 3, 2, 0, 0, 0, TimeSpan.Zero);
+    private static readonly BackupSchedule Schedule = new(Minutes(5), Minutes(20), Minutes(60));
+    private static readonly Guid Ours = Guid.NewGuid(),
+        Theirs = Guid.NewGuid(),
+        Fresh = Guid.NewGuid();
+
+    [Fact]
+    public void Pruning_that_is_killed_in_a_shared_store_takes_nothing_that_a_kept_moment_needs() =>
+        Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(20, 1000)), seed => Assert.Null(Run(seed)));
+
+#if DEBUG
+    [Theory]
+    [InlineData(nameof(BackupFaults.PruneYoungChains), "a kept moment")]
+    [InlineData(nameof(BackupFaults.PruneOldestFirst), "is continued")]
+    [InlineData(nameof(BackupFaults.PruneContinued), "is continued")]
+    [InlineData(nameof(BackupFaults.PruneAnyDatabase), "is not its own")]
+    [InlineData(nameof(BackupFaults.ContinueBroken), "lacks a file")]
+    public async Task A_broken_schedule_is_noticed(string fault, string words) =>
+        await Task.Run(
+            () =>
+            {
+                DeliberateError.SwitchOn((DeliberateError)typeof(BackupFaults).GetField(fault)!.GetValue(null)!);
+                Assert.Contains(Enumerable.Range(1, 20), seed =>
+                    Run(seed)?.Contains(words, StringComparison.Ordinal) == true
+                );
+            },
+            TestContext.Current.CancellationToken
+        );
+#endif
+
+    [Theory]
+    [InlineData(BackupJobState.Done, 4, false)]
+    [InlineData(BackupJobState.Done, 5, true)]
+    [InlineData(BackupJobState.Failed, 2.5, false)]
+    [InlineData(BackupJobState.Failed, 3, true)]
+    [InlineData(BackupJobState.Running, 60, false)]
+    [InlineData(BackupJobState.Done, -0.5, false)]
+    [InlineData(BackupJobState.Done, -600, true)]
+    public void The_last_scheduled_job_tells_what_is_due(BackupJobState state, double now, bool isDue) =>
+        Assert.Equal(
+            isDue,
+            Schedule.IsDue(
+                [Job(0, 2, state), Job(2, 2, BackupJobState.Done) with { Backup = "auto-mine" }],
+                Start + Minutes(now)
+            )
+        );
+
+    [Fact]
+    public void Collection_waits_for_the_backup_after_a_long_one_but_not_for_a_store_that_stays_away()
+    {
+        var (slow, next) = (Job(0, 30, BackupJobState.Done), Job(30, 30, BackupJobState.Running));
+        Assert.Equal(At(0), Free(30.5, slow));
+        Assert.Equal(At(0), Free(40, slow, next));
+        Assert.Equal(Timestamp.Max, Free(32, slow));
+        Assert.Equal(At(80), Free(92, slow, Job(90, 91, BackupJobState.Failed), Job(92, 92, BackupJobState.Running)));
+        Assert.Equal(Timestamp.Zero, Free(40, slow, next with { Backup = "mine" }));
+
+        static Timestamp Free(double now, params BackupJob[] jobs) =>
+            BackupSchedule.CollectableUpTo(jobs, "k", Minutes(10), Start + Minutes(now));
+    }
+
+    [Fact]
+    public void A_chain_ends_with_its_age_or_with_a_full_backup_of_the_operator()
+    {
+        var full = Entry(Ours, 0, null);
+        var next = Entry(Ours, 5, full);
+        Assert.Equal([next, full], Schedule.ChainToContinue(new([full, next, Entry(Theirs, 6, null)]), Ours, At(19)));
+        Assert.Empty(Schedule.ChainToContinue(new([full, next]), Ours, At(20)));
+        Assert.Empty(Schedule.ChainToContinue(new([full, next, Entry(Ours, 6, null, "mine")]), Ours, At(10)));
+    }
+
+    [Fact]
+    public void Latest_passes_over_a_new_cluster_and_does_not_guess_between_databases()
+    {
+        List<BackupEntry> all =
+        [
+            Entry(Ours, 5, null),
+            Entry(Ours, 10, null),
+            Entry(Fresh, 21, null) with
+            {
+                HasKeys = false,
+                CreatedAt = At(20),
+            },
+        ];
+        Assert.Same(all[1], Latest(Fresh, new("latest")));
+        Assert.Same(all[1], Latest(Fresh, new("latest", Keyspace: "k")));
+
+        all.Add(Entry(Fresh, 25, null) with { CreatedAt = At(22) });
+        Assert.Same(all[3], Latest(Guid.Empty, new("latest")));
+        Assert.Same(all[0], Latest(Guid.Empty, new("latest", At(5))));
+        Assert.Same(all[1], Latest(Fresh, new("latest", At(6), "k")));
+
+        all.Add(Entry(Theirs, 26, null));
+        Assert.Same(all[3], Latest(Fresh, new("latest", Keyspace: "k")));
+        Assert.Equal(
+            ErrorCode.BackupConflict,
+            Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest"))).Failure.Code
+        );
+
+        BackupEntry Latest(Guid own, RestoreRequest request) => LatestBackup.Choose(new(all), own, request);
+    }
+
+    /// <summary>
+    /// Two databases with skewed clocks share a store with their operators. Time leaps, files get lost, and pruning
+    /// dies. Returns the first broken promise.
+    /// </summary>
+    private static string? Run(int seed)
+    {
+        var (random, store, time) = (new Random(seed), new List<BackupEntry>(), 0.0);
+        for (var step = 0; step < 150; step++)
+        {
+            time += random.Next(30) == 0 ? 100 : random.NextDouble() * 4;
+            var (database, now) = (random.Next(2) == 0 ? Ours : Theirs, time + (random.NextDouble() * 3));
+            var own = store.FindAll(entry => entry.Database == database && entry.Timestamp < At(now));
+            var some = own.ElementAtOrDefault(random.Next(own.Count + 1));
+            switch (random.Next(20))
+            {
+                case 0:
+                    store.Add(Entry(database, now, some, $"auto-mine-{step}"));
+                    break;
+                case 1 when some is not null:
+                    store.Remove(some);
+                    break;
+                case > 4:
+                    store.Add(
+                        Entry(
+                            database,
+                            now,
+                            Schedule.ChainToContinue(new(store), database, At(now)) is [var last, ..] ? last : null
+                        )
+                    );
+                    if (ChainOf(store[^1])[^1].Since is not null)
+                        return $"seed {seed}: the new chain lacks a file";
+                    break;
+            }
+
+            if (Prune(database, now, diesAfter: random.Next(6)) is { } broken)
+                return $"seed {seed}: {broken}";
+        }
+
+        store.RemoveAll(IsManual);
+        store.Add(Entry(Ours, time + 10, null));
+        return Prune(Ours, time + 100, int.MaxValue)
+            ?? (store.Count(entry => entry.Database == Ours) == 1 ? null : $"seed {seed}: old chains stay");
+
+        static bool IsManual(BackupEntry entry) => entry.Name.Contains("mine", StringComparison.Ordinal);
+
+        List<BackupEntry> ChainOf(BackupEntry? entry) =>
+            entry is null ? [] : [entry, .. ChainOf(store.Find(other => other.Link == entry.Since))];
+
+        string? Prune(Guid database, double now, int diesAfter)
+        {
+            // A moment needs the first backup at or after it. The newest whole backup is needed at any age.
+            var own = store.FindAll(entry => entry.Database == database && !IsManual(entry));
+            var newest = own.Where(entry => ChainOf(entry)[^1].Since is null).MaxBy(entry => entry.Timestamp);
+            var needed = own.Where(entry => entry.Timestamp >= At(now - 60))
+                .Append(newest)
+                .SelectMany(ChainOf)
+                .ToList();
+            foreach (var entry in Schedule.Expired(new(store), database, At(now).ToTime()).Take(diesAfter))
+            {
+                if (!own.Contains(entry))
+                    return $"{entry.Name} is not its own";
+                if (needed.Contains(entry))
+                    return $"a kept moment needs {entry.Name}";
+                if (store.Exists(other => other.Since == entry.Link))
+                    return $"{entry.Name} is continued";
+                store.Remove(entry);
+            }
+
+            return null;
+        }
+    }
+
+    private static TimeSpan Minutes(double count) => TimeSpan.FromMinutes(count);
+
+    private static Timestamp At(double minute) => Timestamp.FromTime(Start + Minutes(minute));
+
+    private static BackupEntry Entry(Guid database, double minute, BackupEntry? since, string? name = null) =>
+        new(new(name ?? BackupSchedule.NameAt(At(minute)), Guid.NewGuid()), database, At(minute), since?.Link)
+        {
+            HasKeys = true,
+            Keyspaces = ["k"],
+        };
+
+    private static BackupJob Job(double from, double to, BackupJobState state) =>
+        new(
+            $"{from}",
+            BackupJobKind.Backup,
+            BackupSchedule.NameAt(At(from)),
+            "n",
+            $"{At(from)}",
+            ["k"],
+            Start + Minutes(from)
+        )
+        {
+            State = state,
+            EndedAt = state == BackupJobState.Running ? null : Start + Minutes(to),
+        };
+}
