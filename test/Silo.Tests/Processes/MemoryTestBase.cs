@@ -13,6 +13,8 @@ public abstract class MemoryTestBase : IAsyncDisposable
 
     protected HttpClient Http { get; } = new() { Timeout = Hanging.Limit };
 
+    protected IReadOnlyList<GrainDbProcess> Processes => _processes;
+
     protected bool IsHeapShared { get; private set; }
 
     protected string DataDirectory => Path.Combine(_directory.Path, "data");

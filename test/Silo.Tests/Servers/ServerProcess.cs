@@ -17,6 +17,11 @@ internal abstract class ServerProcess : IAsyncDisposable
 
     protected TemporaryDirectory Directory => _directory;
 
+    protected void Signal(int signal) => _ = GrainDbProcess.SendSignal(_process!.Id, signal);
+
+    /// <summary>With SIGINT, PostgreSQL ends at once, and tidies up its shared memory.</summary>
+    protected virtual int EndSignal => 2;
+
     /// <summary>Runs a program to its end.</summary>
     protected static async Task RunAsync(string program, params string[] arguments)
     {
@@ -73,8 +78,7 @@ internal abstract class ServerProcess : IAsyncDisposable
         if (_process is not null)
         {
             if (!_process.HasExited)
-                // PostgreSQL ends at once, and tidies up its shared memory.
-                _ = GrainDbProcess.SendSignal(_process.Id, 2);
+                Signal(EndSignal);
             await _process.WaitForExitAsync().WaitAsync(Hanging.Limit);
             _process.Dispose();
         }

@@ -1,0 +1,308 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Text;
+using System.Text.Json.Nodes;
+using GrainDb.Engine.Backups;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Silo.Tests.Processes;
+using GrainDb.Silo.Tests.Servers;
+using Xunit;
+
+namespace GrainDb.Silo.Tests.Backups;
+
+/// <summary>Processes that back up to a real S3 server, and an operator with the commands of the manual.</summary>
+public sealed class ScheduledBackupTests : MemoryTestBase
+{
+    private const string Place = $"s3://{S3Server.Bucket}/shop";
+    private const int ValueBytes = 100_000;
+
+    private Dictionary<string, string> _settings = [];
+
+    [LongFact]
+    public async Task Three_moments_come_back_from_the_bucket_alone_after_a_kill_and_an_outage()
+    {
+        await using var store = await StartStoreAsync(
+            ("BackupEvery", "10s"),
+            ("BackupFullEvery", "40s"),
+            ("BackupMegabytesPerSecond", "1")
+        );
+        await StartAsync("three processes", _settings);
+        using (
+            var body = new StringContent(
+                """{"partitioning":"hash","partitions":8}""",
+                Encoding.UTF8,
+                "application/json"
+            )
+        )
+            (await Http.PutAsync(UrlOf("/v1/keyspaces/shop"), body, Token)).EnsureSuccessStatusCode().Dispose();
+        var (writes, moments) = (new ConcurrentQueue<(string Version, string Key, string Value)>(), new List<string>());
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        var load = LoadAsync();
+        var large = await FillAsync("default", 5 << 20);
+        await NoteMomentAsync();
+        await KillDuringUploadAsync(store);
+        await NoteMomentAsync();
+        await AwaitBackupAsync();
+
+        store.Pause();
+        var outage = Stopwatch.StartNew();
+        await UntilAsync(async () =>
+            outage.Elapsed.TotalMinutes >= 1 && (await StatusAsync())["lastError"] is not null
+        );
+        await NoteMomentAsync(); // so the cluster takes writes
+        Assert.Matches($"last backup failed: {Place} at {store.Endpoint}: .*no answer", await RunAsync(1, "status"));
+        Assert.Matches("graindb_backup_last_failure{.*cause=\"store\".*} 1", await GetAsync("/metrics", process: 2));
+        store.Resume();
+        var newest = await AwaitBackupAsync();
+        await UntilAsync(async () => await store.UploadsAsync() is []);
+        pace.Dispose();
+        await load;
+        Assert.All(Processes, node => Assert.DoesNotMatch(ServerProcess.Password, node.Output + node.Errors));
+        Assert.Matches("is whole", await RunAsync(0, "backup", "verify", $"{Place}/{newest}.backup"));
+
+        // Each new cluster has a schedule too, and puts its own backups beside the others.
+        (_settings["GrainDb__BackupEvery"], _settings["GrainDb__BackupMegabytesPerSecond"]) = ("30m", "32");
+        foreach (var moment in moments)
+        {
+            await KillAsync();
+            Directory.Delete(DataDirectory, recursive: true);
+            await StartAsync("one node", _settings);
+            await UntilAsync(async () => (await StatusAsync())["newest"] is not null);
+            await RunAsync(0, "restore", "latest", "--at", moment);
+            var expected = writes
+                .Where(write => string.CompareOrdinal(write.Version, moment) <= 0)
+                .GroupBy(write => write.Key, (_, all) => all.Last())
+                .ToList();
+            Assert.Equal(expected.Count, (await JsonAsync("/v1/kv/shop?limit=1000"))["items"]!.AsArray().Count);
+            foreach (var (version, key, value) in expected)
+            {
+                using var answer = await Http.GetAsync(UrlOf(key), Token);
+                Assert.Equal((version, value), (VersionOf(answer), await answer.Content.ReadAsStringAsync(Token)));
+            }
+
+            await ReadBackAsync(large);
+        }
+
+        async Task LoadAsync()
+        {
+            for (var number = 0; await pace.WaitForNextTickAsync(Token); number++)
+            {
+                var (key, value) = ($"/v1/kv/shop/k{number % 199}", $"v{number}");
+                writes.Enqueue((await PutAsync(key, Encoding.UTF8.GetBytes(value)), key, value));
+            }
+        }
+
+        async Task NoteMomentAsync()
+        {
+            var wanted = writes.Count + 20;
+            await UntilAsync(() => load.IsFaulted ? throw load.Exception : Task.FromResult(writes.Count >= wanted));
+            moments.Add(writes.Last().Version);
+        }
+    }
+
+    [LongTheory]
+    [InlineData(Place)]
+    [InlineData("backups")]
+    public async Task Old_chains_go_but_not_those_of_another_database_or_an_operator(string place)
+    {
+        await using var store = await StartStoreAsync(
+            ("Backups", place),
+            ("BackupEvery", "10s"),
+            ("BackupFullEvery", "15s"),
+            ("BackupKeep", "10s")
+        );
+        await StartAsync("one node", _settings);
+        var foreign = await AwaitBackupAsync();
+        await KillAsync();
+        Directory.Delete(DataDirectory, recursive: true);
+        await StartAsync("one node", _settings);
+        var first = await AwaitBackupAsync();
+        await RunAsync(0, "backup", "--to", "auto-mine");
+
+        await UntilAsync(async () => !(await NamesAsync()).Contains(first));
+
+        Assert.Superset(new HashSet<string> { foreign, "auto-mine" }, await NamesAsync());
+        await RunAsync(0, "restore", "latest", "-k", "default", "--as", "copy");
+        await GetAsync("/v1/kv/copy/mark");
+
+        async Task<HashSet<string>> NamesAsync() =>
+            [
+                .. (await JsonAsync("/v1/admin/backups"))["backups"]!
+                    .AsArray()
+                    .Select(backup => (string)backup!["name"]!),
+            ];
+    }
+
+    [LongFact]
+    public async Task Ten_times_the_budget_fits_a_small_heap_and_an_idle_keyspace_adds_nothing()
+    {
+        await using var store = await StartStoreAsync(("MemoryMegabytes", "32"));
+        _settings["DOTNET_GCHeapHardLimit"] = $"0x{192 << 20:X}";
+        await StartAsync("one node", _settings);
+        var written = await FillAsync("default", 320 << 20);
+
+        Assert.InRange(await BackUpAsync("--to", "full"), 320 << 20, 330 << 20);
+        Assert.Equal(0, await BackUpAsync("--to", "idle", "--since", "full"));
+
+        await RunAsync(0, "restore", "idle", "-k", "default", "--as", "copy");
+        await ReadBackAsync(written.ConvertAll(each => each with { Path = $"/v1/kv/copy/{each.Number}" }));
+        await AssertNeverOutOfMemoryAsync();
+
+        async Task<long> BackUpAsync(params string[] arguments)
+        {
+            var job = JsonNode.Parse(await RunAsync(0, ["backup", "--json", .. arguments]))!;
+            using var client = store.NewClient();
+            var file = await client.GetObjectMetadataAsync(S3Server.Bucket, $"shop/{job["backup"]}.backup", Token);
+            var took = (DateTimeOffset)job["endedAt"]! - (DateTimeOffset)job["startedAt"]!;
+            TestContext.Current.TestOutputHelper!.WriteLine($"{job["backup"]}: {file.ContentLength} bytes in {took}");
+            Assert.InRange(file.ContentLength - (long)job["bytes"]!, 0, 32 << 10);
+            return (long)job["bytes"]!;
+        }
+    }
+
+    [LongFact]
+    public async Task Another_region_tells_an_admin_of_a_missing_bucket_until_it_is_there()
+    {
+        await using var store = await StartStoreAsync(("Backups", "s3://later"), ("BackupEvery", "10s"));
+        using var directory = new TemporaryDirectory();
+        var port = TestPorts.TakeRow(2);
+        await using var server = GrainDbProcess.Start(
+            directory.Path,
+            _settings,
+            "--regions=eu,us",
+            "--auth=keys",
+            $"--http=http://127.0.0.1:{port}"
+        );
+        await UntilAsync(() =>
+            Task.FromResult(server.Output.Split("graindb ready").Length > 2 && File.Exists(directory["data/admin.key"]))
+        );
+        var admin = (await File.ReadAllTextAsync(directory["data/admin.key"], Token)).Trim();
+        await UntilAsync(async () => (await AskAsync(admin, "nodes"))["backups"]?["lastError"] is not null);
+        var reader = (string)(await AskAsync(admin, "admin/keys", """{"name":"r","role":"reader"}"""))["key"]!;
+
+        Assert.Matches("no bucket 'later'", (string?)(await AskAsync(admin, "nodes"))["warnings"]![0]);
+        Assert.Matches("failed: an API key .* why$", (string?)(await AskAsync(reader, "nodes"))["warnings"]![0]);
+        using var client = store.NewClient();
+        await client.PutBucketAsync("later", Token);
+        await UntilAsync(async () => (await AskAsync(reader, "nodes"))["backups"]!["newest"] is not null);
+        Assert.Empty((await AskAsync(reader, "nodes"))["warnings"]!.AsArray());
+        Assert.Single((await AskAsync(admin, "admin/backups"))["jobs"]!.AsArray().DistinctBy(job => $"{job!["node"]}"));
+
+        async Task<JsonNode> AskAsync(string key, string path, string? body = null)
+        {
+            using var request = new HttpRequestMessage(
+                body is null ? HttpMethod.Get : HttpMethod.Post,
+                $"http://127.0.0.1:{port + 1}/v1/{path}"
+            );
+            request.Headers.Authorization = new("Bearer", key);
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
+            using var answer = await Http.SendAsync(request, Token);
+            return JsonNode.Parse(await answer.Content.ReadAsStringAsync(Token))!;
+        }
+    }
+
+    private static string VersionOf(HttpResponseMessage answer) => answer.Headers.ETag!.Tag.Trim('"');
+
+    private static async Task UntilAsync(Func<Task<bool>> isDone)
+    {
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+        while (!await isDone())
+            await timer.WaitForNextTickAsync(limit.Token);
+    }
+
+    private async Task<S3Server> StartStoreAsync(params (string Key, string Value)[] settings)
+    {
+        var store = await S3Server.StartAsync();
+        _settings = new(store.Variables) { ["GrainDb__Backups"] = Place };
+        foreach (var (key, value) in settings)
+            _settings[$"GrainDb__{key}"] = value;
+        return store;
+    }
+
+    /// <summary>
+    /// The first node runs the schedule. It stands still for the last look, so its upload stays open.
+    /// </summary>
+    private Task KillDuringUploadAsync(S3Server store) =>
+        UntilAsync(async () =>
+        {
+            if (await store.UploadsAsync() is [])
+                return false;
+            Processes[0].Pause();
+            var isOpen = await store.UploadsAsync() is not [];
+            if (isOpen)
+                Processes[0].Kill();
+            else
+                Processes[0].Resume();
+            return isOpen;
+        });
+
+    /// <summary>Waits for a backup that has all that was written so far, and returns its name.</summary>
+    private async Task<string> AwaitBackupAsync()
+    {
+        Assert.True(Timestamp.TryParse(await PutAsync("/v1/kv/default/mark", [1]), out var mark));
+        string? newest = null;
+        await UntilAsync(async () =>
+            string.CompareOrdinal(newest = (string?)(await StatusAsync())["newest"], BackupSchedule.NameAt(mark)) > 0
+        );
+        return newest!;
+    }
+
+    private async Task<JsonNode> StatusAsync() => (await JsonAsync("/v1/nodes"))["backups"]!;
+
+    private async Task<JsonNode> JsonAsync(string path) =>
+        JsonNode.Parse(await GetAsync(path, process: Processes.Count - 1))!;
+
+    /// <summary>At the last node, which no test kills early.</summary>
+    private Uri UrlOf(string path) => UrlOf(Processes.Count - 1, path);
+
+    private async Task<List<Written>> FillAsync(string keyspace, int bytes)
+    {
+        var all = Enumerable
+            .Range(0, (bytes / ValueBytes) + 1)
+            .Select(number => new Written($"/v1/kv/{keyspace}/{number}", number, ValueBytes))
+            .ToList();
+        foreach (var some in all.Chunk(8))
+            await Task.WhenAll(some.Select(each => PutAsync(each.Path, ValueOf(each.Number, each.Bytes))));
+        return all;
+    }
+
+    /// <summary>
+    /// Repeats as a client does, under one idempotency key, so that each write has one known version.
+    /// </summary>
+    private async Task<string> PutAsync(string path, byte[] value)
+    {
+        var (key, version) = ($"{Guid.NewGuid():N}", "");
+        await UntilAsync(async () =>
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Put, UrlOf(path))
+            {
+                Content = new ByteArrayContent(value),
+            };
+            request.Headers.Add("Idempotency-Key", key);
+            using var answer = await Http.SendAsync(request, Token);
+            if (
+                answer.StatusCode
+                is HttpStatusCode.TooManyRequests
+                    or HttpStatusCode.ServiceUnavailable
+                    or HttpStatusCode.GatewayTimeout
+            )
+                return false;
+            version = VersionOf(answer.EnsureSuccessStatusCode());
+            return true;
+        });
+        return version;
+    }
+
+    private async Task<string> RunAsync(int exitCode, params string[] arguments)
+    {
+        await using var verb = GrainDbProcess.Start(
+            DataDirectory,
+            _settings,
+            [.. arguments, "--endpoint", $"{UrlOf("")}", "--timeout", "60s"]
+        );
+        Assert.True(await verb.ExitAsync(Token) == exitCode, verb.Output + verb.Errors);
+        return verb.Output;
+    }
+}
