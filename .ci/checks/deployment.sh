@@ -51,7 +51,7 @@ ask_api_server() {
     "${kubectl[@]}" create namespace check
     "${kubectl[@]}" label namespace check pod-security.kubernetes.io/warn=restricted
     "${kubectl[@]}" create --namespace check --validate=strict --warnings-as-errors \
-        -f kubernetes/init.yaml -f kubernetes/graindb.yaml
+        -f kubernetes/init.yaml -f kubernetes/graindb.yaml -f kubernetes/backups.yaml
 }
 
 case ${1:-} in

@@ -83,6 +83,9 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: DOMAIN, value: cluster.local }
+          envFrom: # the bucket and schedule of backups.yaml, and the keys of the bucket
+            - configMapRef: { name: graindb-backups, optional: true }
+            - secretRef: { name: graindb-backups, optional: true }
           ports:
             - { name: https, containerPort: 8080 }
             - { name: silo, containerPort: 11111 }

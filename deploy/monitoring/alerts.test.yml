@@ -237,11 +237,26 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbBackupOld"}', value: 1 }]
 
+  - name: BackupLate fires after three intervals; a weekly schedule is neither late nor old after 28 hours
+    interval: 1m
+    input_series:
+      - { series: 'graindb_backup_last_success_seconds{job="graindb",instance="a"}', values: -900x20 }
+      - { series: 'graindb_backup_interval_seconds{job="graindb",instance="a"}', values: 300x20 }
+      - { series: 'graindb_backup_last_success_seconds{job="other",instance="b"}', values: -100800x20 }
+      - { series: 'graindb_backup_interval_seconds{job="other",instance="b"}', values: 604800x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbBackupLate"}', value: 1 }]
+
   - name: BackupFailed fires; once for all nodes
     interval: 1m
     input_series:
       - { series: 'graindb_backup_failures{job="graindb",instance="a"}', values: 0x5 1x14 }
       - { series: 'graindb_backup_failures{job="graindb",instance="b"}', values: 0x5 1x14 }
+      - { series: 'graindb_backup_last_failure{job="graindb",instance="a",cause="store"}', values: 0x5 1x14 }
+      - { series: 'graindb_backup_last_failure{job="graindb",instance="a",cause="node"}', values: 0x20 }
       - { series: 'graindb_backup_failures{job="other",instance="c"}', values: 0x20 }
       - *scraped
     promql_expr_test:

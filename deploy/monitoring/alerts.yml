@@ -163,9 +163,22 @@ groups:
           summary: "{{ $labels.instance }} has failed for days to renew its certificate"
           description: See docs/operations/cluster.md#certificates
 
-      # For one backup a day. Change the 26 hours to fit your schedule.
+      # If a full backup takes longer than this allows, raise `for`.
+      - alert: GrainDbBackupLate
+        expr: >-
+          time() - max by (job) (graindb_backup_last_success_seconds)
+          > 3 * (max by (job) (graindb_backup_interval_seconds) > 0)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The newest backup is {{ $value | humanizeDuration }} old"
+          description: See docs/operations/scheduled-backups.md#watch-it
+
+      # For a cluster without --backup-every, of which you take one backup a day.
       - alert: GrainDbBackupOld
-        expr: time() - max by (job) (graindb_backup_last_success_seconds) > 26 * 3600
+        expr: >-
+          time() - max by (job) (graindb_backup_last_success_seconds) > 26 * 3600
+          unless max by (job) (graindb_backup_interval_seconds) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -173,11 +186,13 @@ groups:
           description: See docs/operations/backup.md
 
       - alert: GrainDbBackupFailed
-        expr: max by (job) (graindb_backup_failures) > 0
+        expr: >-
+          max by (job, cause) (graindb_backup_last_failure)
+          * on (job) group_left max by (job) (graindb_backup_failures) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} backups have failed since the last success"
+          summary: "{{ $value }} backups have failed since the last success; the last cause: {{ $labels.cause }}"
           description: See docs/operations/backup.md#when-a-job-fails
 
       # Single rounds fail during elections.
