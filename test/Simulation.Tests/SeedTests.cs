@@ -44,7 +44,7 @@ public sealed class SeedTests
     [Fact]
     public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
     {
-        var seeds = Effort.Of(6, 80);
+        var seeds = Effort.Of(8, 80);
         var violations = new List<string>();
         var options = new RunOptions
         {
@@ -64,7 +64,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
-        var seeds = Effort.Of(6, 80);
+        var seeds = Effort.Of(8, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,

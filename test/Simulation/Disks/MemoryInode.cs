@@ -27,8 +27,13 @@ internal sealed class MemoryInode
 
     public void Sync()
     {
+        var dropped = _unsynced.FindAll(c => c.Dropped);
         foreach (var change in _unsynced.Where(c => !c.Dropped))
+        {
             change.Apply(_durable);
+            dropped.ForEach(change.Overwrite);
+        }
+
         _unsynced.RemoveAll(c => !c.Dropped);
     }
 
@@ -73,6 +78,17 @@ internal sealed class MemoryInode
     private sealed record Change(int Position, byte[]? Bytes)
     {
         public bool Dropped { get; set; }
+
+        /// <summary>A dropped write may have reached the disk, but not after a later one that was synced.</summary>
+        public void Overwrite(Change earlier)
+        {
+            if (Bytes is null || earlier.Bytes is null)
+                return;
+            var start = Math.Max(Position, earlier.Position);
+            var end = Math.Min(Position + Bytes.Length, earlier.Position + earlier.Bytes.Length);
+            if (start < end)
+                Array.Copy(Bytes, start - Position, earlier.Bytes, start - earlier.Position, end - start);
+        }
 
         public void Apply(Content content)
         {
