@@ -275,13 +275,35 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbLoopFailing",instance="a"}', value: 1 }]
 
-  - name: IndexBehind fires; for a second of lag it does not
+  - name: IndexBehind fires for a lag
     interval: 1m
     input_series:
+      - { series: 'graindb_index_defined{job="graindb",instance="b",keyspace="k",index="x"}', values: 1x20 }
       - { series: 'graindb_index_lag_seconds{job="graindb",instance="a",keyspace="k",index="x"}', values: 1+60x20 }
-      - { series: 'graindb_index_lag_seconds{job="graindb",instance="a",keyspace="k",index="y"}', values: 1x20 }
       - *scraped
     promql_expr_test:
       - expr: *fired
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="GrainDbIndexBehind"}', value: 1 }]
+
+  - name: IndexBehind fires without an indexer
+    interval: 1m
+    input_series:
+      - { series: 'graindb_index_defined{job="graindb",instance="b",keyspace="k",index="x"}', values: 1x20 }
+      - { series: 'graindb_index_lag_seconds{job="graindb",instance="a",keyspace="k",index="x"}', values: 1x5 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="GrainDbIndexBehind"}', value: 1 }]
+
+  - name: IndexBehind does not fire for a second of lag
+    interval: 1m
+    input_series:
+      - { series: 'graindb_index_defined{job="graindb",instance="b",keyspace="k",index="x"}', values: 1x20 }
+      - { series: 'graindb_index_lag_seconds{job="graindb",instance="a",keyspace="k",index="x"}', values: 1x20 }
+      - *scraped
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples: []

@@ -206,9 +206,11 @@ groups:
 
       # The series moves to another node with the leader of the index.
       - alert: GrainDbIndexBehind
-        expr: max by (job, keyspace, index) (graindb_index_lag_seconds) > 5
+        expr: >-
+          max by (job, keyspace, index) (graindb_index_defined)
+          unless min by (job, keyspace, index) (graindb_index_lag_seconds) <= 5
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Index {{ $labels.index }} of {{ $labels.keyspace }} is {{ $value }} s behind"
+          summary: "Index {{ $labels.index }} of {{ $labels.keyspace }} is behind, or has no indexer"
           description: See docs/queries.md#what-an-index-costs

@@ -7,6 +7,10 @@ namespace GrainDb.Providers;
 /// Finds grains by their states. It activates no grain, and sees what was written. It is a service keyed by the
 /// storage's name; that of the default storage needs no key. Calls fail with <see cref="GrainDbStorageException"/>.
 /// </summary>
+/// <remarks>
+/// A match that cannot be deserialized throws <see cref="FormatException"/>. During a migration, queries see only
+/// the states that grains have read, or that <see cref="IGrainStateMigration"/> has copied.
+/// </remarks>
 public interface IGrainStateQueries
 {
     /// <summary>Begins a query of one state of all grains of a type.</summary>

@@ -17,7 +17,10 @@ internal static partial class QueryArguments
     {
         if (text.TrimStart().StartsWith('{'))
             return Parse("--where", text)!.AsObject();
-        if (Comparison.Match(text) is not { Success: true, Groups: var parts })
+        if (
+            Comparison.Match(text) is not { Success: true, Groups: var parts }
+            || parts["path"].Value.Trim().Contains(" $", StringComparison.Ordinal)
+        )
             throw new VerbException(
                 $"--where {text} needs a path, one of = != < <= > >= and a JSON value, as in '$.total >= 100'."
             );

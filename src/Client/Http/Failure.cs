@@ -65,7 +65,7 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
                 IsTemporary = problem.Retryable,
                 IsFinal = problem.Final,
                 RetryAfter = retryAfter,
-                IsOfEndpoint = isOfEndpoint,
+                IsOfEndpoint = isOfEndpoint && code != "index_not_ready", // every node would say that
             };
         }
 

@@ -9,15 +9,24 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>
-/// An index by one view of the catalog. Its id follows from the history of its keyspace. So a restore, a forced
-/// failover and a recovery give it new, empty entries in the same write that changes the history.
+/// An index by one view of the catalog. Its id follows from the history and the home of its keys. So the write that
+/// shows a restore, a failover, a recovery or a new home also gives it new, empty entries.
 /// </summary>
 internal sealed class CatalogIndex
 {
     public CatalogIndex(KeyspaceDescriptor keyspace, IndexDefinition definition)
     {
         (Keyspace, Layout) = (keyspace.Name, new(definition));
-        var history = $"{Keyspace}/{keyspace.CreatedAt}/{keyspace.FailedOverAt}/{definition.Name}/{definition.Build:N}";
+        var home = keyspace.Regions?.RuleFor(definition.Prefix)?.Home;
+        var history = string.Join(
+            '/',
+            Keyspace,
+            keyspace.CreatedAt,
+            keyspace.FailedOverAt,
+            home,
+            definition.Name,
+            definition.Build
+        );
         Id = new(SHA256.HashData(Encoding.UTF8.GetBytes(history)).AsSpan(0, 16), bigEndian: true);
         Entries = $"{SystemNames.IndexPrefix}{Id:N}";
     }

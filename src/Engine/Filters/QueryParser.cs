@@ -112,6 +112,8 @@ internal sealed class QueryParser
         var isTime = members.TryGetValue("as", out var type);
         if (isTime && type.AsText() != "time")
             throw type.Wrong("can only be \"time\"");
+        if (members.TryGetValue("default", out var given) && given.Raw.Length > QueryLimits.MaxDefaultBytes)
+            throw given.Wrong($"has {given.Raw.Length} bytes; the limit is {QueryLimits.MaxDefaultBytes}");
         try
         {
             return new(

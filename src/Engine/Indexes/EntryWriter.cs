@@ -18,7 +18,6 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     /// <summary>Whether each entry is put, or else deleted. A long step can meet a key twice.</summary>
     private readonly Dictionary<ReadOnlyMemory<byte>, bool> _changes = new(KeyComparer.Instance);
-    private Timestamp _version;
     private int _bytes;
 
     /// <summary>The stored row.</summary>
@@ -26,6 +25,9 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     /// <summary>A timestamp at which <see cref="Row"/> was current.</summary>
     public Timestamp SeenAt { get; private set; }
+
+    /// <summary>Of the stored row; zero if there is none yet.</summary>
+    public Timestamp Version { get; private set; }
 
     public bool IsEmpty => _changes.Count == 0;
 
@@ -42,7 +44,7 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
             stopping
         );
         if (read.OrThrow().Found)
-            (Row, _version) = (ProgressRow.Decode(read.Value.Span), read.Version);
+            (Row, Version) = (ProgressRow.Decode(read.Value.Span), read.Version);
         SeenAt = read.ReadTimestamp;
     }
 
@@ -55,10 +57,10 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     public async Task CommitAsync(ProgressRow next, CancellationToken stopping)
     {
-        var kind = _version.IsZero ? CheckKind.NotExists : CheckKind.VersionEquals;
+        var kind = Version.IsZero ? CheckKind.NotExists : CheckKind.VersionEquals;
         var request = new TransactRequest
         {
-            Checks = IndexFaults.NoRowCheck ? [] : [new(index.Entries, ProgressRow.Key, kind, _version, default)],
+            Checks = IndexFaults.NoRowCheck ? [] : [new(index.Entries, ProgressRow.Key, kind, Version, default)],
             Writes =
             [
                 Write(ProgressRow.Key, WriteKind.Put, next.Encode()),
@@ -68,7 +70,7 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
         var result = await context.Transactions.TransactAsync(request, IndexContext.CallTimeout, stopping);
         if (!result.OrThrow().Committed)
             throw new GrainDbException(Failure.NotApplied(ErrorCode.VersionMismatch, "another indexer has written"));
-        (Row, _version, SeenAt, _bytes) = (next, result.CommitTimestamp, result.CommitTimestamp, 0);
+        (Row, Version, SeenAt, _bytes) = (next, result.CommitTimestamp, result.CommitTimestamp, 0);
         _changes.Clear();
     }
 

@@ -42,11 +42,31 @@ internal sealed record IndexContext(
             view =>
                 index.FindEntries(view) is { } entries
                     ? Router.Leader(entries.Ranges[0].Id).CatchUpAsync(new(atLeast, budget.LeftForCallee))
-                    : new(new IndexProgress()),
+                    : new(new IndexProgress { Problem = $"keyspace {index.Entries} is not created yet" }),
             timeout,
             cancellationToken,
             view => [index.FindEntries(view)?.Ranges[0]]
         );
+    }
+
+    /// <summary>The progress that the nearest replica has stored; null if it cannot be read.</summary>
+    public async Task<IndexProgress?> ReadStoredAsync(
+        CatalogIndex index,
+        bool isLocalOnly,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var nearest = new ReadConsistency(ReadLevel.Eventual, default, default, isLocalOnly);
+        var row = await Keys.ReadAsync(
+            index.Entries,
+            ProgressRow.Key,
+            Timestamp.Zero,
+            nearest,
+            timeout,
+            cancellationToken
+        );
+        return row.Found ? ProgressRow.Decode(row.Value.Span).At(row.ReadTimestamp) : null;
     }
 
     public TimeSpan LagOf(IndexProgress progress) =>

@@ -47,7 +47,6 @@ internal sealed class IndexFeed
             Filter = isFiltered ? new(keys.Start, keys.End) : null,
             MaxChanges = context.Batch * Math.Max(1, MaxBatches / Ranges.Length),
             MaxBytes = Math.Max(MinAnswerBytes, MaxBytes / Ranges.Length),
-            Wait = RangeWait,
             Feed = index.Id,
             Hold = hold,
             WithExpiries = true,
@@ -86,6 +85,31 @@ internal sealed class IndexFeed
     )
     {
         var request = _template with { After = after, ExpiredKey = expiredKey, AtLeast = atLeast };
+        var first = await AskAsync(range, request, IndexContext.CallTimeout, stopping);
+
+        // The router leaves a silent leader for its successor, but not during a call that waits. So that one is short.
+        return first.Changes is [] && first.Resolved < atLeast
+            ? await AskAsync(
+                range,
+                request with
+                {
+                    After = Timestamp.Later(after, first.Resolved),
+                    ExpiredKey = first.Resolved > after ? default : expiredKey,
+                    Wait = RangeWait,
+                },
+                3 * RangeWait,
+                stopping
+            )
+            : first;
+    }
+
+    private async Task<RangeChangesResult> AskAsync(
+        RangeDescriptor range,
+        RangeChanges request,
+        TimeSpan timeout,
+        CancellationToken stopping
+    )
+    {
         var answer = await _context.Router.RunAsync(
             RequestKind.Read,
             view =>
@@ -96,7 +120,7 @@ internal sealed class IndexFeed
                         .Router.Leader(range.Id)
                         .ChangesAsync(request with { Generation = now.Generation }, CancellationToken.None)
                     : new(RangeChangesResult.Failed(Changed)),
-            IndexContext.CallTimeout,
+            timeout,
             stopping,
             view => [view.FindRange(range.Id)]
         );

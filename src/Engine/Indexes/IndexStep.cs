@@ -19,6 +19,10 @@ internal sealed class IndexStep(
     CancellationToken stopping
 )
 {
+    /// <summary>Each range answers with at least one whole commit, however small its share is.</summary>
+    private const int RangesAtOnce = 32,
+        MaxKeptBytes = 32 << 20;
+
     private readonly IndexFeed _feed = new(index, context, writer.Row.Done);
 
     /// <summary>The end of the step.</summary>
@@ -30,10 +34,8 @@ internal sealed class IndexStep(
     public async Task RunAsync(Timestamp wanted)
     {
         var doing = writer.Row.Doing;
-        var answers = await Task.WhenAll(
-            _feed.Ranges.Select(range => _feed.AskAsync(range, done, default, doing.IsZero ? wanted : doing, stopping))
-        );
-        UpTo = doing.IsZero ? Timestamp.Later(done, answers.Min(IndexFeed.ReachOf)) : doing;
+        var (answers, reach) = await AskAllAsync(doing.IsZero ? wanted : doing);
+        UpTo = doing.IsZero ? Timestamp.Later(done, reach) : doing;
         if (UpTo == done)
             return;
 
@@ -42,6 +44,26 @@ internal sealed class IndexStep(
             await ApplyInPartsAsync(range, answer);
         if (!writer.IsEmpty || !writer.Row.Doing.IsZero)
             await writer.CommitAsync(writer.Row with { Done = UpTo, Doing = Timestamp.Zero }, stopping);
+    }
+
+    private async Task<(List<RangeChangesResult> Answers, Timestamp Reach)> AskAllAsync(Timestamp wanted)
+    {
+        var (answers, reach, bytes) = (new List<RangeChangesResult>(), Timestamp.Max, 0L);
+        foreach (var ranges in _feed.Ranges.Chunk(RangesAtOnce))
+        {
+            foreach (
+                var answer in await Task.WhenAll(
+                    ranges.Select(range => _feed.AskAsync(range, done, default, wanted, stopping))
+                )
+            )
+            {
+                reach = IndexFeed.ReachOf(answer) is var own && own < reach ? own : reach;
+                bytes += answer.Changes.Sum(change => change.Bytes);
+                answers.Add(bytes <= MaxKeptBytes || answer.Changes is [] ? answer : new() { Resolved = done });
+            }
+        }
+
+        return (answers, reach);
     }
 
     /// <summary>With all changes of a key, the first tells whether it existed, and the last has its value.</summary>
@@ -64,7 +86,7 @@ internal sealed class IndexStep(
         await ReplaceAsync(replaced);
     }
 
-    /// <summary>For a repeated step, and for more expiries at one timestamp than an answer takes.</summary>
+    /// <summary>For a repeated step, an answer that was dropped, and very many expiries at once.</summary>
     private async Task ApplyInPartsAsync(RangeDescriptor range, RangeChangesResult answer)
     {
         var (after, expiredKey) = (done, default(ReadOnlyMemory<byte>));

@@ -64,17 +64,26 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
             "{index}",
             "1 while an index is being built, at the node that keeps it."
         );
+        meter.CreateObservableGauge(
+            "graindb.index.defined",
+            () => (context.Catalog.Current?.Indexes.Values ?? []).Select(index => Of(index, 1)),
+            "{index}",
+            "1 for each index, at every node. One without a lag has no indexer."
+        );
         return meter;
     }
 
     protected override Task StoppedAsync() => Task.WhenAll(_indexers.Values.Select(each => each.Running));
+
+    private static Measurement<double> Of(CatalogIndex index, double value) =>
+        new(value, new("keyspace", index.Keyspace), new("index", index.Definition.Name));
 
     private IEnumerable<Measurement<double>> Measure(Func<IndexProgress, double> read)
     {
         foreach (var (leader, (indexer, _)) in _indexers)
         {
             if (!leader.IsStopped && indexer is { Progress: { } progress, Index: var index })
-                yield return new(read(progress), new("keyspace", index.Keyspace), new("index", index.Definition.Name));
+                yield return Of(index, read(progress));
         }
     }
 

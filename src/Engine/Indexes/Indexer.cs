@@ -22,6 +22,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(100),
         IdlePause = TimeSpan.FromSeconds(1);
 
+    /// <summary>A step asks every range, so a build does not take one for each page.</summary>
+    private static readonly TimeSpan BuildBetweenSteps = TimeSpan.FromMilliseconds(250);
+
     private static readonly Backoff AfterFailures = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
 
     private readonly Lock _gate = new();
@@ -31,6 +34,15 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     private volatile IndexProgress? _progress;
     private volatile bool _hasEnded;
     private EntryWriter? _writer;
+
+    /// <summary>The version of the row to which the progress belongs.</summary>
+    private Timestamp _version;
+
+    /// <summary>When it last tried to save. A full disk must not fail every round.</summary>
+    private Timestamp _savedAt;
+
+    /// <summary>A task stays attached to its signal until that is raised, so idle rounds share one.</summary>
+    private Task _nextQuestion = Task.CompletedTask;
 
     public CatalogIndex Index => index;
 
@@ -90,9 +102,10 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         {
             var pause = await StepAsync(stopping);
             FailedRounds = 0;
-            var asked = _asked.NextAsync();
+            if (_nextQuestion.IsCompleted)
+                _nextQuestion = _asked.NextAsync();
             if (pause > TimeSpan.Zero && Wanted <= _progress!.Done)
-                await asked.WaitAsync(pause, context.Time, stopping).Quietly();
+                await _nextQuestion.WaitAsync(pause, context.Time, stopping).Quietly();
             return null;
         }
         catch (GrainDbException exception)
@@ -113,6 +126,10 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     {
         var writer = _writer ??= await LoadAsync(stopping);
         var before = _progress!;
+        var isRecent = context.LagOf(before) < BuildBetweenSteps;
+        if (isRecent && writer.Row is { Built: not null, Doing.IsZero: true })
+            return await BuildAsync(writer, before.Done, stopping);
+
         var wanted = Wanted > before.Done ? Wanted : Timestamp.Later(context.Clock.Now(), before.Done.Next);
         var step = new IndexStep(index, context, writer, before.Done, stopping);
         await step.RunAsync(wanted);
@@ -120,15 +137,16 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         // Where no entry differs, done moves only in memory. So queries write nothing.
         var row = writer.Row with { Done = step.UpTo };
         if (row.Built is not null)
+            return await BuildAsync(writer, row.Done, stopping);
+
+        _version = writer.Version;
+        Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
+        if (row.Done >= Timestamp.Later(_savedAt, writer.Row.Done).Add(SaveEvery))
         {
-            await BuildAsync(writer, row, stopping);
-            Publish(writer.Row.At(writer.SeenAt));
-            return TimeSpan.Zero;
+            _savedAt = row.Done;
+            await writer.CommitAsync(row, stopping);
         }
 
-        Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
-        if (row.Done >= writer.Row.Done.Add(SaveEvery))
-            await writer.CommitAsync(row, stopping);
         return row.Done < wanted ? TimeSpan.Zero
             : step.HasChanges ? BusyPause
             : IdlePause;
@@ -139,13 +157,19 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         context.Clock.TryReceive(context.Catalog.Current!.Version); // a build begins after a restore or failover
         var writer = new EntryWriter(index, context);
         await writer.LoadAsync(stopping);
-        Publish(writer.Row.At(writer.SeenAt) with { Problem = _progress?.Problem });
+
+        // If nobody has written the row, what was learned beyond it still holds.
+        var row =
+            _progress is { } last && writer.Version == _version ? writer.Row with { Done = last.Done } : writer.Row;
+        _version = writer.Version;
+        Publish(row.At(writer.SeenAt) with { Problem = _progress?.Problem });
         return writer;
     }
 
-    /// <summary>Adds as many keys as one transaction takes.</summary>
-    private async Task BuildAsync(EntryWriter writer, ProgressRow row, CancellationToken stopping)
+    /// <summary>Adds a page of keys, and returns the pause after it. Each transaction ends at a key.</summary>
+    private async Task<TimeSpan> BuildAsync(EntryWriter writer, Timestamp done, CancellationToken stopping)
     {
+        var row = writer.Row with { Done = done };
         var map = context.Catalog.Current!.FindActive(index.Keyspace)
             ?? throw new GrainDbException(KeyRoute.NoKeyspace(index.Keyspace));
         var page = await context.Keys.ScanAsync(
@@ -156,19 +180,18 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             IndexContext.CallTimeout,
             stopping
         );
-        var built = page.OrThrow().ResumeKey;
-        foreach (var item in page.Items)
+        foreach (var item in page.OrThrow().Items)
         {
             if (writer.IsFull)
-            {
-                built = map.RoutingKeyOf(item.Key).ToArray();
-                break;
-            }
+                await writer.CommitAsync(row with { Built = map.RoutingKeyOf(item.Key).ToArray() }, stopping);
 
             writer.Replace([], index.Layout.EntriesOf(item.Key.Span, item.Value.Span));
         }
 
-        await writer.CommitAsync(row with { Built = built }, stopping);
+        await writer.CommitAsync(row with { Built = page.ResumeKey }, stopping);
+        _version = writer.Version;
+        Publish(writer.Row.At(writer.SeenAt));
+        return TimeSpan.Zero;
     }
 
     private void Publish(IndexProgress progress)

@@ -65,15 +65,19 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
 
         async Task<IndexStatus> DescribeAsync(CatalogIndex index)
         {
-            var progress = await context.AskAsync(index, Timestamp.Zero, budget.LeftForCallee, cancellationToken);
-            return progress.Failure is { } failure
-                ? throw new GrainDbException(
-                    failure with
-                    {
-                        Detail = $"index '{index.Definition.Name}': {failure.Detail}",
-                    }
-                )
-                : new(index.Definition, progress.IsBuilt, context.LagOf(progress), progress.Problem);
+            var progress = await context.AskAsync(index, Timestamp.Zero, budget.Left / 4, cancellationToken);
+            if (progress.Failure is { } failure)
+            {
+                var stored = await context.ReadStoredAsync(
+                    index,
+                    isLocalOnly: true,
+                    budget.Left / 4,
+                    cancellationToken
+                );
+                progress = (stored ?? progress) with { Problem = failure.Detail };
+            }
+
+            return new(index.Definition, progress.IsBuilt, context.LagOf(progress), progress.Problem);
         }
     }
 

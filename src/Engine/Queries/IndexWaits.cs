@@ -77,16 +77,10 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         CancellationToken cancellationToken
     )
     {
-        var nearest = consistency with { Level = ReadLevel.Eventual };
-        var row = await context.Keys.ReadAsync(
-            index.Entries,
-            ProgressRow.Key,
-            Timestamp.Zero,
-            nearest,
-            budget.Left,
-            cancellationToken
-        );
-        if (row.Found && ProgressRow.Decode(row.Value.Span).At(row.ReadTimestamp) is var stored && IsFresh(stored))
+        if (
+            await context.ReadStoredAsync(index, consistency.LocalOnly, budget.Left, cancellationToken) is { } stored
+            && IsFresh(stored)
+        )
             return stored;
         return
             !consistency.LocalOnly

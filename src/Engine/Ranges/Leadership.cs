@@ -1,3 +1,4 @@
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
@@ -171,10 +172,18 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             );
     }
 
-    /// <summary>The same for writes. Deletes are the way out of a full node, so they pass for longer.</summary>
+    /// <summary>
+    /// The same for writes. Deletes are the way out of a full node, so they pass for longer. So does the progress of an
+    /// index, which each deletion of entries writes.
+    /// </summary>
     public Failure? CheckMemory(KeyWrite[] writes) =>
         CheckMemory(
-            Array.TrueForAll(writes, static write => write.Kind == WriteKind.Delete)
+            Array.TrueForAll(
+                writes,
+                SystemNames.HasEntries(Descriptor.Keyspace)
+                    ? static write => write.Kind == WriteKind.Delete || write.Key.Span[0] != IndexLayout.EntryMark
+                    : static write => write.Kind == WriteKind.Delete
+            )
                 ? MemoryLevel.Overfull
                 : MemoryLevel.Full
         );

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Planning;
+using GrainDb.Engine.Records;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
@@ -98,6 +99,7 @@ internal sealed class PlannedFailover(
             var row in snapshot.KeyspaceRows.Where(row =>
                 row is { State: KeyspaceState.Active, Keyspace.Family: KeyspaceFamily.Strong }
                 && (keyspace ?? row.Keyspace.Name) == row.Keyspace.Name
+                && !SystemNames.HasEntries(row.Keyspace.Name) // they are built anew at the new home
             )
         )
         {

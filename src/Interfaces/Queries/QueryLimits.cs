@@ -24,6 +24,9 @@ internal static class QueryLimits
 
     public const int MaxIndexFields = 4;
 
+    /// <summary>A default is read for each missing value.</summary>
+    public const int MaxDefaultBytes = 1024;
+
     /// <summary>The catalog has all definitions of a keyspace in one row.</summary>
     public const int MaxDefinitionBytes = 16 * 1024;
 

@@ -15,7 +15,19 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
     : ValueShape(type)
 {
     /// <summary>A serializer remembers the objects that it has written, so each use gets its own.</summary>
-    private JsonSerializer Serializer => JsonSerializer.CreateDefault(settings);
+    private JsonSerializer Serializer
+    {
+        get
+        {
+            var serializer = JsonSerializer.CreateDefault(settings);
+            serializer.TypeNameHandling = place?.TypeNameHandling ?? serializer.TypeNameHandling;
+            return serializer;
+        }
+    }
+
+    /// <summary>Otherwise the class of each list decides whether an object with its type is around it.</summary>
+    private bool HasOneForm =>
+        place?.IsReference is null && !(Plain.IsInterface && Serializer.TypeNameHandling == TypeNameHandling.Auto);
 
     /// <summary>Null if a converter decides the form.</summary>
     private JsonContract? Contract =>
@@ -38,6 +50,7 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
 
     public override ValueShape? FindElements() =>
         Contract is JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } element } list
+        && HasOneForm
             ? new NewtonsoftShape(element, settings, new() { Converter = place?.ItemConverter ?? list.ItemConverter })
             : null;
 

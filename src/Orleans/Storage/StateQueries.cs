@@ -6,6 +6,7 @@ using GrainDb.Providers.Rows;
 using GrainDb.Shared.Queries;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
+using Orleans.Serialization.Serializers;
 
 namespace GrainDb.Providers.Storage;
 
@@ -67,9 +68,25 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
                 Id = RowKey.ReadPart(row.Key[prefix.Length..^text.Suffix.Length]) is { } key
                     ? new(type, new IdSpan(key))
                     : default,
-                State = states.Decode<TState>(row.Value)!,
+                State = Decode<TState>(row),
                 ETag = row.Version,
             };
+    }
+
+    private TState Decode<TState>(Row row)
+    {
+        try
+        {
+            return states.Decode<TState>(row.Value)
+                ?? services.GetRequiredService<IActivatorProvider>().GetActivator<TState>().Create();
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw new FormatException(
+                $"The state in the row '{row.Key}' cannot be read: {exception.Message}",
+                exception
+            );
+        }
     }
 
     private QueryText KeysOf(GrainType type, string stateName)

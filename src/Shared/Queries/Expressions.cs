@@ -16,9 +16,25 @@ internal static class Expressions
             ConstantExpression constant => constant.Value,
             MemberExpression { Member: FieldInfo captured, Expression: ConstantExpression { Value: { } closure } } =>
                 captured.GetValue(closure),
+            UnaryExpression { NodeType: ExpressionType.Not } negation when negation.Type == typeof(bool) => !(bool)
+                Evaluate(negation.Operand)!,
+
+            BinaryExpression { NodeType: ExpressionType.AndAlso } both => (bool)Evaluate(both.Left)!
+                && (bool)Evaluate(both.Right)!,
+            BinaryExpression { NodeType: ExpressionType.OrElse } either => (bool)Evaluate(either.Left)!
+                || (bool)Evaluate(either.Right)!,
+
+            // The interpreter knows no spans, so it gets neither this nor the logic around it.
+            MethodCallExpression
+            {
+                Method.Name: "Contains",
+                Arguments: [{ Type.IsByRefLike: true } span, var item, ..]
+                    and ([_, _] or [_, _, ConstantExpression { Value: null }])
+            } when Unwrap(span).Type.IsArray => Evaluate(Unwrap(span)) is Array array
+                && Array.IndexOf(array, Evaluate(item)) >= 0,
             _ => Expression
                 .Lambda<Func<object?>>(Expression.Convert(expression, typeof(object)))
-                .Compile(preferInterpretation: !HasSpan(expression))(),
+                .Compile(preferInterpretation: true)(),
         };
 
     public static object? DefaultOf(Type type) => type.IsValueType ? Evaluate(Expression.Default(type)) : null;
@@ -38,9 +54,6 @@ internal static class Expressions
 
     public static NotSupportedException Refuse(Expression part, string why) =>
         new($"A query cannot use {part}: {why}.");
-
-    /// <summary>The interpreter knows no spans.</summary>
-    private static bool HasSpan(Expression expression) => Search.Finds(expression, part => part.Type.IsByRefLike);
 
     private static bool Keeps(Type from, Type to)
     {

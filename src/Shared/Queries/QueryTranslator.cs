@@ -75,6 +75,11 @@ internal sealed class QueryTranslator
         return json;
     }
 
+    private static bool IsOrdinal(IEnumerable values) =>
+        values is HashSet<string> set
+            ? StringComparer.IsWellKnownOrdinalComparer(set.Comparer!, out var ignoresCase) && !ignoresCase
+            : values is not ICollection<string> or (IList<string> and not ISet<string>);
+
     private bool IsStored(Expression expression) => Expressions.Uses(expression, _roots.Keys);
 
     private JsonObject Translate(Expression condition) =>
@@ -169,11 +174,8 @@ internal sealed class QueryTranslator
             return Test(place, "eq", place.Write(ValueOf(item, call)));
         if (Expressions.Evaluate(list) is not IEnumerable values)
             throw Expressions.Refuse(call, "there is no list");
-        if (
-            values is HashSet<string> set
-            && !(StringComparer.IsWellKnownOrdinalComparer(set.Comparer!, out var ignoresCase) && !ignoresCase)
-        )
-            throw Expressions.Refuse(call, "its set does not compare ordinally");
+        if (!IsOrdinal(values))
+            throw Expressions.Refuse(call, "its collection may not compare ordinally; pass an array");
         return Test(place, "in", new JsonArray([.. values.Cast<object?>().Select(place.Write)]));
     }
 

@@ -41,7 +41,8 @@ internal sealed record StoredPlace(Expression Source, string Path, ValueShape Sh
 
     public StoredPlace Elements()
     {
-        var elements = Shape.FindElements() ?? throw Expressions.Refuse(Source, "it is not stored as a list");
+        var elements = Shape.FindElements()
+            ?? throw Expressions.Refuse(Source, "it is not stored as a list of one form");
         if (Path.Contains("[*]", StringComparison.Ordinal))
             throw Expressions.Refuse(Source, "it is a list in a list");
 
@@ -65,8 +66,11 @@ internal sealed record StoredPlace(Expression Source, string Path, ValueShape Sh
     /// <exception cref="NotSupportedException">The stored values have another order than those in C#.</exception>
     public StoredPlace RequireOrder()
     {
-        Type[] ordered = [typeof(string), typeof(char), typeof(bool), typeof(Guid), typeof(DateOnly), typeof(TimeOnly)];
-        return IsTime || Array.IndexOf(ordered, Shape.Plain) >= 0 || IsStoredAsNumber
+        Type[] ordered = [typeof(string), typeof(char), typeof(bool), typeof(Guid)];
+        var isDayOrHour =
+            (Shape.Plain == typeof(DateOnly) || Shape.Plain == typeof(TimeOnly))
+            && Sample?.ToString() is "0001-01-01" or "00:00:00";
+        return IsTime || isDayOrHour || Array.IndexOf(ordered, Shape.Plain) >= 0 || IsStoredAsNumber
             ? this
             : throw Expressions.Refuse(Source, "its stored form does not have the order of its values");
     }
@@ -77,6 +81,12 @@ internal sealed record StoredPlace(Expression Source, string Path, ValueShape Sh
         var json = constant switch
         {
             null => null,
+            double or float when !double.IsFinite(Convert.ToDouble(constant, CultureInfo.InvariantCulture)) =>
+                throw Expressions.Refuse(Source, "JSON has no such number to compare it with"),
+            decimal when !IsStoredAsNumber && Shape.Plain == typeof(decimal) => throw Expressions.Refuse(
+                Source,
+                "it is stored as text, where 1.50 is not 1.5"
+            ),
             _ when Shape.Plain.IsInstanceOfType(constant) => Shape.Write(constant),
             not (double or float or decimal) when Shape.Plain.IsEnum => Shape.Write(
                 Enum.ToObject(Shape.Plain, constant)
@@ -106,11 +116,27 @@ internal sealed record StoredPlace(Expression Source, string Path, ValueShape Sh
         if (member.Get is { } get && Shape.TryRead("{}") is { } one && Shape.TryRead("{}") is { } other)
         {
             var value = get(one);
-            var year = (value as DateTime?)?.Year ?? (value as DateTimeOffset?)?.Year ?? (value as DateOnly?)?.Year;
-            if (year is not (> 2000 and < 9999) && (value is not (ValueType or string) || value.Equals(get(other))))
+
+            if (!IsOfClock(value) && (value is not (ValueType or string) || value.Equals(get(other))))
                 return value;
         }
 
         return Expressions.DefaultOf(member.Shape.Declared);
+    }
+
+    /// <summary>A time of our age, or a number that is about the present in seconds, milliseconds or ticks.</summary>
+    private static bool IsOfClock(object? value)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var year = (value as DateTime?)?.Year ?? (value as DateTimeOffset?)?.Year ?? (value as DateOnly?)?.Year;
+        return year is > 2000 and < 9999
+            || IsNear(now.ToUnixTimeSeconds(), 1)
+            || IsNear(now.ToUnixTimeMilliseconds(), 1000)
+            || IsNear(now.Ticks, TimeSpan.TicksPerSecond);
+
+        bool IsNear(double present, double second) =>
+            value is int or uint or long or double
+            && Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - present)
+                < second * TimeSpan.SecondsPerDay;
     }
 }

@@ -22,6 +22,9 @@ internal sealed class SystemJsonShape(JsonTypeInfo info, bool mayLackAny) : Valu
         : Plain == Declared ? info
         : info.Options.GetTypeInfo(Plain);
 
+    /// <summary>The handling of numbers does not reach into an object.</summary>
+    private bool HasScalars => ((SystemJsonShape?)FindElements() ?? this).Parts.Kind == JsonTypeInfoKind.None;
+
     public override NamedMember? FindMember(MemberInfo member)
     {
         var (parts, options) = (Parts, info.Options);
@@ -34,7 +37,10 @@ internal sealed class SystemJsonShape(JsonTypeInfo info, bool mayLackAny) : Valu
             || (found.Set is null && options.IgnoreReadOnlyProperties)
         )
             return null;
-        if ((found.NumberHandling ?? parts.NumberHandling) is { } numbers)
+        if (
+            (found.NumberHandling ?? parts.NumberHandling) is { } numbers
+            && new SystemJsonShape(options.GetTypeInfo(found.PropertyType), mayLackAny).HasScalars
+        )
             options = new(options) { NumberHandling = numbers };
         if (found.CustomConverter is { } converter)
             (options = new(options)).Converters.Insert(0, converter);

@@ -113,13 +113,7 @@ public sealed class QueryTests : IAsyncLifetime
 
         async Task CountAsync()
         {
-            var counts = new List<int>();
-            for (var more = ""; more is not null; )
-            {
-                var page = await _shop.QueryAsync($"{Shop.Filtered},'count':true{more}");
-                counts.Add(page.GetProperty("count").GetInt32());
-                more = page.TryGetProperty("cursor", out var cursor) ? $",'cursor':'{cursor}'" : null;
-            }
+            var counts = await _shop.CountPagesAsync();
 
             Assert.Equal((Keys, true), (counts.Sum(), counts.Max() <= QueryLimits.MaxExaminedKeys));
         }
@@ -166,6 +160,7 @@ public sealed class QueryTests : IAsyncLifetime
 
         Assert.Equal("1 2 3", Shop.TotalsOf(await single.QueryAsync(Shop.Filtered)));
         Assert.Equal("index_not_ready", Text(await single.QueryAsync(Shop.Ordered, 503), "code"));
+        Assert.True((await single.SendAsync($"GET {single.IndexPath}", 200)).TryGetProperty("problem", out _));
         var (recovery, request) = (_cluster.Service<IRecovery>(kept.Index), new RecoveryRequest([lost.Name], null));
         await recovery.RecoverAsync(request, (await recovery.PreviewAsync(request, Token)).Plan, Token);
         await single.UntilReadyAsync();
@@ -173,7 +168,20 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [LongFact]
-    public async Task With_full_memory_the_index_tells_why_it_is_behind_and_queries_stay_exact()
+    public async Task With_full_memory_deletes_still_free_their_entries()
+    {
+        await _shop.CreateIndexAsync();
+        foreach (var guard in Enumerable.Range(0, 3).Select(_cluster.Service<MemoryGuard>))
+            new MemoryAccount(guard, MemoryPart.Ranges).Set(guard.BudgetBytes);
+
+        await _shop.SendAsync("PUT /v1/kv/shop/o/4", 503, "{}");
+        await _shop.SendAsync("DELETE /v1/kv/shop/o/2", 204);
+
+        Assert.Equal("10 1", await _shop.TotalsAsync());
+    }
+
+    [LongFact]
+    public async Task With_overfull_memory_the_index_tells_why_it_is_behind_and_queries_stay_exact()
     {
         await _shop.CreateIndexAsync();
         await _shop.SendAsync("PUT /v1/kv/shop/o/4?ttl=2s", 201, "{'total':4}");
@@ -181,12 +189,12 @@ public sealed class QueryTests : IAsyncLifetime
         var guards = Enumerable.Range(0, 3).Select(_cluster.Service<MemoryGuard>).ToList();
         var ballast = guards.ConvertAll(guard => new MemoryAccount(guard, MemoryPart.Ranges));
 
-        ballast.ForEach(account => account.Set(guards[0].BudgetBytes));
+        ballast.ForEach(account => account.Set(2 * guards[0].BudgetBytes));
         await _cluster.UntilAsync(async () =>
             (await _shop.SendAsync($"GET {_shop.IndexPath}", 200)).TryGetProperty("problem", out _)
         );
 
-        Assert.Equal(3, (await _shop.QueryAsync(Shop.Filtered)).GetProperty("items").GetArrayLength());
+        Assert.Equal(3, (await _shop.CountPagesAsync()).Sum());
         ballast.ForEach(account => account.Close());
         Assert.Equal("10 2 1", await _shop.TotalsAsync());
     }
@@ -198,8 +206,7 @@ public sealed class QueryTests : IAsyncLifetime
             _cluster.SetFreeBytes(node, 0);
         await _shop.SendAsync($"PUT {_shop.IndexPath}", 201, Shop.Index);
 
-        var page = await _shop.QueryAsync(Shop.Filtered);
-        Assert.Equal((3, false), (page.GetProperty("items").GetArrayLength(), page.TryGetProperty("index", out _)));
+        Assert.Equal(3, (await _shop.CountPagesAsync()).Sum());
 
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, null);

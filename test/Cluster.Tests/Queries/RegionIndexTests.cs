@@ -45,7 +45,8 @@ public sealed class RegionIndexTests
 
         await cluster.HealAsync();
         await us.SendAsync("PATCH /v1/keyspaces/bank", 200, "{'regions':{'home':'ap'}}");
-        await UntilAsync(() => us.Entries!.Ranges[0].AllReplicas.All(replica => replica.Node == "ap1"));
+        await us.UntilReadyAsync();
+        Assert.Equal("ap1", Assert.Single(us.Entries!.Ranges[0].AllReplicas).Node);
         Assert.Equal("4 2 1", await us.TotalsAsync());
 
         Task UntilAsync(Func<bool> holds) => cluster.UntilAsync(() => Task.FromResult(holds()));

@@ -63,4 +63,18 @@ internal sealed class Shop(GrainDbCluster cluster, ClusterNode node, string keys
             ' ',
             page.GetProperty("items").EnumerateArray().Select(row => row.GetProperty("json").GetProperty("total"))
         );
+
+    /// <summary>The count of each page of <see cref="Filtered"/>.</summary>
+    public async Task<List<int>> CountPagesAsync()
+    {
+        var counts = new List<int>();
+        for (var more = ""; more is not null; )
+        {
+            var page = await QueryAsync($"{Filtered},'count':true{more}");
+            counts.Add(page.GetProperty("count").GetInt32());
+            more = page.TryGetProperty("cursor", out var cursor) ? $",'cursor':'{cursor}'" : null;
+        }
+
+        return counts;
+    }
 }

@@ -35,7 +35,7 @@ export function keyCases() {
         await tab.sees('$.price, $.<em>', 'Indexes');
         await tab.sees('ready', 'Indexes');
         await tab.page.getByLabel('Filter').fill('$.price = "990.00" and $.none != "a and b"');
-        await tab.button('Search by prefix').click();
+        await tab.page.getByLabel('Filter').press('Enter');
         await tab.sees('read 1 value by the index by-price', 'Matches');
         await tab.link('prices/apple').click();
         await tab.sees('"price": "990.00"', 'Value');

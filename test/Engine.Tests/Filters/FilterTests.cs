@@ -117,6 +117,7 @@ public sealed class FilterTests
     [Theory]
     [InlineData("{'not':@}", "{'path':'$','eq':1}", "@", QueryLimits.MaxLevels)]
     [InlineData("@,{'path':'$','eq':1}", "{'or':[]}", "{'and':[{'or':[@]},{'or':[]}]}", QueryLimits.MaxConditions - 2)]
+    [InlineData("@1", "1", "{'path':'$','eq':1,'default':@}", QueryLimits.MaxDefaultBytes - 1)]
     [InlineData("@,1", "1", "{'path':'$','in':[@]}", QueryLimits.MaxListValues - 1)]
     public void One_more_than_a_limit_is_refused(string step, string first, string around, int most)
     {

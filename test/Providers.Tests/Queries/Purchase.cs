@@ -54,6 +54,9 @@ public record Purchase
     [Id(11)]
     public Position? Gift { get; set; }
 
+    [Id(12)]
+    public long Created { get; set; } = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+
     public bool IsOpen => !IsPaid;
 
     [JsonIgnore, Newtonsoft.Json.JsonIgnore]

@@ -53,6 +53,7 @@ internal sealed class RandomPurchases(Random random)
             p => !p.Rebate.HasValue || p.Rebate.Value < number,
             p => p.Weight >= other.Weight,
             p => p.IsPaid,
+            p => p.Created > number,
             p => !p.IsOpen,
             p => p.Stage == Stage.New,
             p => p.Stage > other.Stage,

@@ -129,12 +129,15 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
     [Fact]
     public void What_would_get_another_meaning_is_refused_by_name()
     {
+        var sorted = new SortedSet<string?>(StringComparer.OrdinalIgnoreCase);
         var anyCase = new HashSet<string?>(StringComparer.OrdinalIgnoreCase);
         (Expression<Func<Purchase, bool>>, string)[] refused =
         [
             (p => p.Total + 1 > 2, "p.Total + 1"),
             (p => p.Total == p.Tries, "p.Total == p.Tries"),
             (p => p.Twice == 2, "p.Twice"),
+            (p => p.Total < double.PositiveInfinity, "p.Total"),
+            (p => sorted.Contains(p.Customer), "Contains"),
             (p => (int)p.Weight == 2, "p.Weight"),
             (p => p.Weight > 0.1, "p.Weight"),
             (p => p.Named > Stage.New, "p.Named"),

@@ -62,6 +62,7 @@ internal static class QueryRun
             );
         }
 
+        cluster.Wait(TimeSpan.FromSeconds(3)); // under troubles, few queries get an answer
         for (var count = 0; count < 4; count++)
             world.Schedule(TimeSpan.FromSeconds(8 * cluster.Random.NextDouble()), owner: null, () => Disturb(cluster));
         new RequestTroubles(cluster).Run();

@@ -29,7 +29,7 @@ export function entryCards({ family, conflict }, parameters) {
                     'p.row',
                     badge('warn', 'the past'),
                     h('span', 'As of ', text(at ?? asOf)),
-                    to('keys', { ...parameters, asOf: null, at: null }, 'Show the present'),
+                    to('keys', { ...parameters, asOf: null, at: null, cursor: null }, 'Show the present'),
                 ),
             loaded(source, entry => (isDataType ? dataType(entry) : content(entry, keyspace, key, at ?? asOf))),
             !isStrong &&

@@ -45,16 +45,22 @@ const browser = (description, parameters) => [
 function searchForm(isStrong, { keyspace, key, prefix, where, asOf }) {
     function search({ typed, filter, moment, wants }) {
         const target =
-            wants === 'prefix' || filter?.trim()
+            wants === 'prefix'
                 ? { prefix: typed, where: filter.trim() }
                 : { key: typed, prefix: typed.slice(0, typed.lastIndexOf('/') + 1) };
         // accepts times as the console shows them
         go('keys', { keyspace, ...target, asOf: moment?.trim().replace(/ UTC$/, 'Z') });
     }
+    // Enter would press the first button, which opens a key.
+    function onkeydown(event) {
+        if (event.key !== 'Enter') return;
+        event.preventDefault();
+        event.target.form.requestSubmit(event.target.form.elements.wants);
+    }
     return form(
         search,
         field(isStrong ? 'Key or prefix' : 'Key', { name: 'typed', value: where ? prefix : (key ?? prefix) }),
-        isStrong && field('Filter', { name: 'filter', value: where, placeholder: '$.total >= 100 and $.paid = true' }),
+        isStrong && field('Filter', { name: 'filter', value: where, placeholder: '$.total >= 100', onkeydown }),
         isStrong &&
             field('As of', { name: 'moment', value: asOf, placeholder: 'a version, or 2030-01-31 12:00:00 UTC' }),
         h('button.primary', 'Open key'),

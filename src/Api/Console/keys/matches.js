@@ -11,7 +11,7 @@ import { button, card, empty, loaded, note, problem, text, to } from '../base/wi
 const PAGE_KEYS = 50;
 const MAX_NAME_LENGTH = 80;
 const OPERATORS = { '=': 'eq', '==': 'eq', '!=': 'ne', '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' };
-const COMPARISON = /([^!<>=]+)([!<>=]=|[<>=])\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?:\s+and\s+|$)/gy;
+const COMPARISON = /((?:(?!\s\$)[^!<>=])+)([!<>=]=|[<>=])\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?:\s+and\s+|$)/gy;
 const HINT = 'A filter is like $.name = "ada" and $.total >= 100, or a condition as JSON. Text needs double quotes.';
 
 /** The condition as JSON, or null. It stays text, because JavaScript would round large numbers. */
@@ -59,12 +59,12 @@ export function matchesCard({ keyspace, prefix = '', where, key, asOf, cursor })
                 `This page read ${count(page.examined, 'value')} `,
                 page.index ? ['by the index ', text(page.index), '.'] : 'without an index.',
             ),
-            h(
-                'p.row',
-                button('Refresh', reloadAll),
-                cursor && to('keys', here, 'First page'),
-                page.cursor && to('keys', { ...here, cursor: page.cursor }, 'Next page'),
-            ),
         ]),
+        h(
+            'p.row',
+            button('Refresh', reloadAll),
+            cursor && to('keys', here, 'First page'),
+            source.value?.cursor && to('keys', { ...here, cursor: source.value.cursor }, 'Next page'),
+        ),
     );
 }
