@@ -13,13 +13,16 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
 
     public IReadOnlyList<string> Keyspaces { get; init; } = [];
 
+    /// <summary>When each of <see cref="Keyspaces"/> was created.</summary>
+    public IReadOnlyList<Timestamp> KeyspacesCreatedAt { get; init; } = [];
+
     public IReadOnlyList<string> LeftOut { get; init; } = [];
 
     /// <summary>Whether it has versions in a keyspace of users.</summary>
     public bool HasKeys { get; init; }
 
     /// <summary>When its oldest keyspace was created.</summary>
-    public Timestamp CreatedAt { get; init; }
+    public Timestamp CreatedAt => KeyspacesCreatedAt.DefaultIfEmpty().Min();
 
     /// <summary>The hashes of its full parts, by their incarnations.</summary>
     public IReadOnlyList<KeyValuePair<long, string>> FullParts { get; init; } = [];
@@ -33,7 +36,7 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
             Keyspaces = [.. parts.Select(part => part.Keyspace.Name)],
             LeftOut = manifest.LeftOut,
             HasKeys = parts.Any(part => !part.Keyspace.IsSystem && part.Blocks.Length > 0),
-            CreatedAt = parts.Select(part => part.Keyspace.CreatedAt).DefaultIfEmpty().Min(),
+            KeyspacesCreatedAt = [.. parts.Select(part => part.Keyspace.CreatedAt)],
             FullParts =
             [
                 .. parts

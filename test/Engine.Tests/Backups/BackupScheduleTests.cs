@@ -89,13 +89,13 @@ public sealed class BackupScheduleTests
             Entry(Fresh, 21, null) with
             {
                 HasKeys = false,
-                CreatedAt = At(20),
+                KeyspacesCreatedAt = [At(20)],
             },
         ];
         Assert.Same(all[1], Latest(Fresh, new("latest")));
         Assert.Same(all[1], Latest(Fresh, new("latest", Keyspace: "k")));
 
-        all.Add(Entry(Fresh, 25, null) with { CreatedAt = At(22) });
+        all.Add(Entry(Fresh, 25, null) with { KeyspacesCreatedAt = [At(22)] });
         Assert.Same(all[3], Latest(Guid.Empty, new("latest")));
         Assert.Same(all[0], Latest(Guid.Empty, new("latest", At(5))));
         Assert.Same(all[1], Latest(Fresh, new("latest", At(6), "k")));
@@ -108,6 +108,26 @@ public sealed class BackupScheduleTests
         );
 
         BackupEntry Latest(Guid own, RestoreRequest request) => LatestBackup.Choose(new(all), own, request);
+    }
+
+    [Fact]
+    public void Latest_refuses_to_restore_everything_without_a_keyspace()
+    {
+        var before = Entry(Ours, 5, null) with { Keyspaces = ["k", "orders"], KeyspacesCreatedAt = [At(0), At(0)] };
+        var deleted = Entry(Ours, 10, null);
+        var createdAgain = deleted with { Keyspaces = before.Keyspaces, KeyspacesCreatedAt = [At(0), At(9)] };
+        AssertRefused(deleted, At(7));
+        AssertRefused(createdAgain, At(7));
+        AssertRefused(Entry(Ours, 10, null, "mine") with { LeftOut = ["orders"] }, Timestamp.Zero);
+        Assert.Same(deleted, Latest(deleted, new("latest")));
+        Assert.Same(deleted, Latest(deleted, new("latest", At(7), "k")));
+        Assert.Same(createdAgain, Latest(createdAgain, new("latest", At(9.5))));
+
+        BackupEntry Latest(BackupEntry next, RestoreRequest request) =>
+            LatestBackup.Choose(new([before, next]), Fresh, request);
+
+        void AssertRefused(BackupEntry next, Timestamp at) =>
+            Assert.Matches("'orders'", Assert.Throws<GrainDbException>(() => Latest(next, new("latest", at))).Message);
     }
 
     /// <summary>
@@ -191,6 +211,7 @@ public sealed class BackupScheduleTests
         {
             HasKeys = true,
             Keyspaces = ["k"],
+            KeyspacesCreatedAt = [Timestamp.Zero],
         };
 
     private static BackupJob Job(double from, double to, BackupJobState state) =>
