@@ -17,11 +17,17 @@ internal sealed record BucketAddress(string Bucket, string Prefix, string? Endpo
     private const string Scheme = "s3://";
     private const int MaxPrefixLength = 512;
 
-    public static bool IsOne(string? text) => text?.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) == true;
+    /// <summary>
+    /// Whether a text is meant as an address, even a wrong one like <c>gs://bucket</c>. Taken for a directory, it would
+    /// keep the backups on the node's own disk. One letter is a drive of Windows.
+    /// </summary>
+    public static bool IsOne(string? text) =>
+        text?.Split(":/") is [{ Length: > 1 } scheme, _, ..] && scheme.Trim().All(char.IsAsciiLetterOrDigit);
 
     public static BucketAddress Parse(string text, string? endpoint, string? region)
     {
-        var parts = text[Scheme.Length..].TrimEnd('/').Split('/');
+        var path = text.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) ? text[Scheme.Length..] : "";
+        var parts = path.TrimEnd('/').Split('/');
         var prefix = string.Concat(parts.Skip(1).Select(part => part + "/"));
         return parts[0].Length is >= 3 and <= 63 && prefix.Length <= MaxPrefixLength && Array.TrueForAll(parts, IsWord)
             ? new(parts[0], prefix, CheckEndpoint(endpoint), CheckRegion(region))
