@@ -62,5 +62,5 @@ internal interface IBackupUpload : IDisposable
     void Publish();
 }
 
-/// <summary>The store as a whole fails, so its other files need not be tried.</summary>
+/// <summary>The store does not answer, or fails in a way that may affect all its files.</summary>
 internal sealed class BackupStoreException(string message) : IOException(message);

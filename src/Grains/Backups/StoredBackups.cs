@@ -15,6 +15,9 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
     /// <summary>A week has two thousand backups, and each manifest takes a round trip or two.</summary>
     private const int MaxAtOnce = 16;
 
+    /// <summary>A store that fails for so many files fails as a whole. Each of them may cost a time limit.</summary>
+    private const int MaxUnread = 16;
+
     private readonly SemaphoreSlim _turn = new(1);
     private readonly ConcurrentDictionary<StoredBackup, BackupEntry> _known = new();
 
@@ -93,6 +96,12 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             catch (InvalidDataException exception)
             {
                 damaged.Enqueue(exception.Message);
+            }
+            catch (BackupStoreException exception) when (unread.Count < MaxUnread)
+            {
+                // One lost object must not stop all backups and restores. This call fails if the store is away.
+                if (store.Contains(file.Name))
+                    unread.Enqueue(exception.Message);
             }
             catch (Exception exception)
                 when (exception is (IOException and not BackupStoreException) or UnauthorizedAccessException)

@@ -1,0 +1,49 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Grains.Backups;
+using GrainDb.Grains.Hosting;
+
+namespace GrainDb.Cluster.Tests.Backups;
+
+public sealed class StoredBackupsTests
+{
+    [Fact]
+    public async Task One_object_that_the_store_has_lost_does_not_fail_the_listing() =>
+        Assert.Equal("cannot read 0", Assert.Single((await ListAsync(new(objects: 1, goesAway: false))).Unread));
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(100, false)]
+    public Task A_store_that_fails_as_a_whole_fails_the_listing(int objects, bool goesAway) =>
+        Assert.ThrowsAsync<BackupStoreException>(() => ListAsync(new(objects, goesAway)));
+
+    private static async Task<BackupListing> ListAsync(FailingStore bucket)
+    {
+        var node = new NodeOptions
+        {
+            Name = "a",
+            DataDirectory = "unused",
+            BootstrapNodes = ["a"],
+            BackupDirectory = "s3://bucket",
+        };
+        using var store = new NodeStore(node, files: null!, [_ => bucket]);
+        using var stored = new StoredBackups(store);
+        return await stored.ListAsync(TestContext.Current.CancellationToken);
+    }
+
+    private sealed class FailingStore(int objects, bool goesAway) : IBackupStore
+    {
+        public IReadOnlyList<StoredBackup> List() =>
+            [.. Enumerable.Range(0, objects).Select(index => new StoredBackup($"{index}", ""))];
+
+        public bool Contains(string name) => goesAway ? throw new BackupStoreException("no answer") : true;
+
+        public BackupFile Open(string name) => throw new BackupStoreException($"cannot read {name}");
+
+        public IBackupUpload BeginUpload(BackupLink backup) => throw new NotSupportedException();
+
+        public void DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now) =>
+            throw new NotSupportedException();
+
+        public void Delete(string name) => throw new NotSupportedException();
+    }
+}
