@@ -21,7 +21,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     public static readonly TimeSpan DefaultKeep = TimeSpan.FromDays(7);
     public static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>A job that began further in the future had a wrong clock, and must not stop the schedule.</summary>
+    /// <summary>A time further in the future came from a wrong clock, and must not stop the schedule.</summary>
     private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(1);
 
     /// <summary>How long after a backup the versions wait for the next one, which may be overdue by then.</summary>
@@ -64,6 +64,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
         && jobs.Where(job => IsScheduled(job) && job.StartedAt <= now + MaxSkew).MaxBy(job => job.StartedAt) switch
         {
             null => true,
+            { State: BackupJobState.Failed } failed when failed.EndedAt > now + MaxSkew => true,
             { State: BackupJobState.Failed } failed => now - failed.EndedAt
                 >= (Every < RetryPause ? Every : RetryPause),
             var done => now - done.StartedAt >= Every,

@@ -46,6 +46,7 @@ public sealed class BackupScheduleTests
     [InlineData(BackupJobState.Running, 60, false)]
     [InlineData(BackupJobState.Done, -0.5, false)]
     [InlineData(BackupJobState.Done, -600, true)]
+    [InlineData(BackupJobState.Failed, 0.5, true)] // a node whose clock is ahead has ended it
     public void The_last_scheduled_job_tells_what_is_due(BackupJobState state, double now, bool isDue) =>
         Assert.Equal(
             isDue,
