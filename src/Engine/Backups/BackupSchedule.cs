@@ -38,10 +38,11 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
 
     /// <summary>
     /// The highest GC threshold that jobs allow a keyspace. Scheduled backups may follow each other without a pause, so
-    /// they hold only what is not saved yet. Attempts that keep failing hold little more than the retention.
+    /// they hold only what is not saved yet. Attempts that keep failing hold little more than the retention. An
+    /// operator's job holds its own keyspaces, and also what the schedule cannot save while it waits for that job.
     /// </summary>
     public static Timestamp CollectableUpTo(
-        IEnumerable<BackupJob> jobs,
+        IReadOnlyList<BackupJob> jobs,
         string keyspace,
         TimeSpan retention,
         DateTimeOffset now
@@ -56,7 +57,13 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
         var savedUpTo = saved is null ? Timestamp.Zero : MomentOf(saved);
         if (running is not null)
             return Timestamp.Later(savedUpTo, MomentOf(ended.LastOrDefault(running)).Add(-retention));
-        return now - saved?.EndedAt < Handover ? savedUpTo : Timestamp.Max;
+        return now - saved?.EndedAt < Handover || jobs.Any(DelaysSchedule) ? savedUpTo : Timestamp.Max;
+
+        // A schedule that had paused for longer than the retention is switched off, or has its gap already.
+        bool DelaysSchedule(BackupJob job) =>
+            !IsScheduled(job)
+            && job.StartedAt - saved?.EndedAt < retention
+            && (job.EndedAt is not { } end || (now - end).Duration() < Handover);
     }
 
     public bool IsDue(IReadOnlyList<BackupJob> jobs, DateTimeOffset now) =>

@@ -73,7 +73,12 @@ internal sealed class GarbageCollection(
             return expired;
 
         // A backup may still have to read the old versions, or a restore to write them.
-        var free = BackupSchedule.CollectableUpTo(rows.Select(row => row.Job), range.Keyspace, retention, now.ToTime());
+        var free = BackupSchedule.CollectableUpTo(
+            [.. rows.Select(row => row.Job)],
+            range.Keyspace,
+            retention,
+            now.ToTime()
+        );
         return free < expired ? free : expired;
     }
 

@@ -66,6 +66,20 @@ public sealed class BackupScheduleTests
         Assert.Equal(At(80), Free(92, slow, Job(90, 91, BackupJobState.Failed), Job(92, 92, BackupJobState.Running)));
         Assert.Equal(Timestamp.Zero, Free(40, slow, next with { Backup = "mine" }));
 
+        // The schedule waits for the restore of another keyspace, unless it had stopped long before.
+        Assert.Equal(At(0), Free(80, slow, Restore(33, 0, BackupJobState.Running)));
+        Assert.Equal(At(0), Free(80.5, slow, Restore(33, 80, BackupJobState.Done)));
+        Assert.Equal(Timestamp.Max, Free(82, slow, Restore(33, 80, BackupJobState.Done)));
+        Assert.Equal(Timestamp.Max, Free(80, slow, Restore(70, 0, BackupJobState.Running)));
+        Assert.Equal(Timestamp.Max, Free(80, Restore(33, 0, BackupJobState.Running)));
+
+        static BackupJob Restore(double from, double to, BackupJobState state) =>
+            Job(from, to, state) with
+            {
+                Kind = BackupJobKind.Restore,
+                Keyspaces = ["copy"],
+            };
+
         static Timestamp Free(double now, params BackupJob[] jobs) =>
             BackupSchedule.CollectableUpTo(jobs, "k", Minutes(10), Start + Minutes(now));
     }
