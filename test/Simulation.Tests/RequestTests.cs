@@ -32,7 +32,7 @@ public sealed class RequestTests
     [InlineData(nameof(LeaseFaults.FirstLeaderReaps), 41, "the end of all leased keys")]
     [InlineData(nameof(ParticipantFaults.DoAgain), 1, "takes effect twice")]
     [InlineData(nameof(ParticipantFaults.DoAfterUndo), 1, "outlives its undo")]
-    [InlineData(nameof(ParticipantFaults.ForgetUnknown), 2, "all calls deny")]
+    [InlineData(nameof(ParticipantFaults.ForgetUnknown), 10, "all calls deny")]
     public void An_error_breaks_its_property(string error, int seed, string property, bool hasClients = true)
     {
         Type[] lists =
