@@ -17,10 +17,14 @@ declare -A size=([large]=${KEYS:-1000000} [small]=$((${KEYS:-1000000} / 10)))
 . "$repository/test/Measure/compare/peers.sh"
 
 ask() { curl -fsS "http://127.0.0.1:$base/v1/$1" "${@:2}"; }
-leader() { ask "ranges?keyspace=$1" | jq -r "\"http://127.0.0.1:\($base + (.ranges[0].leader[1:] | tonumber))\""; }
 since() { awk "BEGIN { printf \"%.3f\", $EPOCHREALTIME - $1 }"; }
 is_ready() { ask "keyspaces/$1/indexes/customers" | jq -e '.state == "ready" and .lagMs < 500'; }
 peak() { for id in ${group[graindb]}; do awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$id/status"; done | xargs; }
+
+leader() { # keyspace: an idle range has none, so this reads first
+    ask "kv/$1?limit=1" >/dev/null
+    ask "ranges?keyspace=$1" | jq -r "\"http://127.0.0.1:\($base + (.ranges[0].leader[1:] | tonumber))\""
+}
 
 orders() { # number: as SQL
     echo "SELECT 'o/' || lpad(i::text, 7, '0') AS key, jsonb_build_object('customer', 'c' || i * 7919 % ($1 / 20),

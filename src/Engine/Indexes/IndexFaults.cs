@@ -13,5 +13,7 @@ internal static class IndexFaults
         // A transaction does not check the row of progress.
         NoRowCheck = new(),
         // A query takes the index as it is.
-        NoWait = new();
+        NoWait = new(),
+        // A query takes keys for unchanged although their range has an intent.
+        QuietPastIntent = new();
 }

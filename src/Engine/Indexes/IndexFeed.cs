@@ -103,6 +103,22 @@ internal sealed class IndexFeed
             : first;
     }
 
+    /// <summary>
+    /// Returns a present timestamp up to which no key has changed since an earlier one; null if one may have.
+    /// </summary>
+    public async Task<Timestamp?> FindUnchangedUntilAsync(Timestamp after, TimeSpan timeout)
+    {
+        var request = _template with { After = after, MaxChanges = 1, Feed = Guid.Empty };
+        var answers = await Task.WhenAll(
+            Ranges.Select(range => AskAsync(range, request, timeout, CancellationToken.None))
+        );
+        return Array.TrueForAll(answers, each =>
+            each.Changes is [] && (each.HadNoIntents || IndexFaults.QuietPastIntent)
+        )
+            ? Timestamp.Later(after, answers.Min(each => each.Resolved))
+            : null;
+    }
+
     private async Task<RangeChangesResult> AskAsync(
         RangeDescriptor range,
         RangeChanges request,

@@ -12,10 +12,7 @@ namespace GrainDb.Engine.Queries;
 /// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
 internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
 {
-    /// <summary>After it each query waits alone, so that a slow index does not delay the snapshots of others.</summary>
-    private static readonly TimeSpan SharedWait = TimeSpan.FromSeconds(1);
-
-    private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<Round>> _rounds = [];
+    private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
     public async Task<IndexProgress> WaitAsync(
@@ -37,7 +34,11 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         if (consistency.LocalOnly)
             return IndexProgress.Failed(index.NotReady("its nearest replica is too old, and fallback is none"));
 
-        var shared = _rounds.GetValue(index, key => new(context.Nodes.Scheduler, () => RoundAsync(key))).NextAsync();
+        var shared = _rounds
+            .GetValue(index, key =>
+                new(context.Nodes.Scheduler, new PresentRounds(key, context, coordination).RunAsync)
+            )
+            .NextAsync();
         await shared.WaitAsync(budget.Left, context.Time, cancellationToken).Quietly();
         cancellationToken.ThrowIfCancellationRequested();
         if (!shared.IsCompleted)
@@ -59,12 +60,6 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         return IndexProgress.Failed(
             index.NotReady(progress.Failure?.Detail ?? (progress.Problem is { } why ? $"{state}; {why}" : state))
         );
-    }
-
-    private async Task<Round> RoundAsync(CatalogIndex index)
-    {
-        var present = await PresentSnapshot.SettleAsync(coordination, CancellationToken.None);
-        return new(present, await context.AskAsync(index, present, SharedWait, CancellationToken.None));
     }
 
     /// <summary>
@@ -96,6 +91,4 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
                 || FollowerReader.AgeOf(progress.Done, context.Clock) <= consistency.MaxStaleness
             );
     }
-
-    private sealed record Round(Timestamp Present, IndexProgress Progress);
 }

@@ -80,13 +80,14 @@ public sealed class RangeChangeFeed
         while (true)
         {
             ChangeSelection selection = null!;
-            var (isRemembered, fills) = (false, false);
+            var (isRemembered, fills, hadNoIntents) = (false, false, false);
             ChangeWatchers.Watcher? watcher = null;
             Failure? Select()
             {
                 if (Check(request, after) is { } refused)
                     return refused;
                 _askedAt = _time.GetTimestamp();
+                hadNoIntents = _replica.Transactions.Prepared.Oldest is null;
                 _replica.Store.Table.RememberRecent(_replica.Clock.Now(), _replica.Options.Capacity.RecentChanges);
                 selection = interval.Select(after, Resolved());
                 isRemembered = interval.TryAddRecent(_replica.Store, selection);
@@ -133,6 +134,7 @@ public sealed class RangeChangeFeed
                         {
                             Changes = changes.ConvertAll(ToChange),
                             Resolved = selection.Resolved,
+                            HadNoIntents = hadNoIntents,
                         };
                 }
 

@@ -134,6 +134,13 @@ public sealed record RangeChangesResult : IFailable<RangeChangesResult>
     [Id(2)]
     public Timestamp Resolved { get; init; }
 
+    /// <summary>
+    /// Whether the range had no undecided transaction. Then an answer without changes misses no write that was
+    /// acknowledged before the request.
+    /// </summary>
+    [Id(3)]
+    public bool HadNoIntents { get; init; }
+
     /// <summary>A request that failed.</summary>
     public static RangeChangesResult Failed(Failure failure) => new() { Failure = failure };
 }

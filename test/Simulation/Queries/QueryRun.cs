@@ -3,9 +3,11 @@ using GrainDb.Engine.Filters;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Requests;
 
 namespace GrainDb.Simulation.Queries;
@@ -62,7 +64,13 @@ internal static class QueryRun
             );
         }
 
-        cluster.Wait(TimeSpan.FromSeconds(3)); // under troubles, few queries get an answer
+        // Under troubles few queries get an answer. Late resolutions keep acknowledged writes as intents.
+        cluster.Network.HoldsUp = message =>
+            TimeSpan.FromMilliseconds(
+                message.Content is RangeMessage { Content: Resolution[] } && cluster.Random.Next(4) == 0 ? 100 : 0
+            );
+        cluster.Wait(TimeSpan.FromSeconds(3));
+        cluster.Network.HoldsUp = null;
         for (var count = 0; count < 4; count++)
             world.Schedule(TimeSpan.FromSeconds(8 * cluster.Random.NextDouble()), owner: null, () => Disturb(cluster));
         new RequestTroubles(cluster).Run();
