@@ -1,5 +1,4 @@
 using System.Linq.Expressions;
-using GrainDb.Client;
 
 namespace GrainDb.Providers;
 

@@ -1,7 +1,6 @@
 using GrainDb.Engine.Indexes;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Queries;
-using GrainDb.Support;
 
 namespace GrainDb.Simulation.Tests;
 

@@ -5,7 +5,6 @@ using System.Text.Unicode;
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 

@@ -2,7 +2,6 @@ using System.ComponentModel;
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using GrainDb.Api.Errors;
 using GrainDb.Api.Requests;
 
 namespace GrainDb.Api.Queries;

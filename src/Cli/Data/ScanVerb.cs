@@ -46,7 +46,8 @@ internal sealed class ScanVerb : KeyspaceVerb
         return ExitCode.Success;
     }
 
-    public static async Task PrintAsync(
+    /// <returns>Whether there was a row.</returns>
+    public static async Task<bool> PrintAsync(
         Output output,
         IAsyncEnumerable<Row> rows,
         bool keysOnly,
@@ -54,8 +55,10 @@ internal sealed class ScanVerb : KeyspaceVerb
     )
     {
         using var table = output.Table("KEY", "VERSION", "EXPIRES", "VALUE");
+        var hasRows = false;
         await foreach (var row in rows.WithCancellation(cancellationToken))
         {
+            hasRows = true;
             if (output.IsJson)
                 row.PrintJson(output);
             else if (keysOnly)
@@ -63,6 +66,8 @@ internal sealed class ScanVerb : KeyspaceVerb
             else
                 table.Add(Shown.Key(row.Key.Bytes), row.Version!, row.ShownExpiry, row.ShownValue);
         }
+
+        return hasRows;
     }
 
     private KeyRange ReadRange(VerbContext context)

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
-using GrainDb.Client;
 using GrainDb.Shared.Queries;
 
 namespace GrainDb.Cli.Queries;

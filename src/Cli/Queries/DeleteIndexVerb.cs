@@ -1,7 +1,6 @@
 using System.CommandLine;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
-using GrainDb.Client;
 
 namespace GrainDb.Cli.Queries;
 

@@ -55,12 +55,13 @@ internal sealed class QueryVerb : KeyspaceVerb
 
         try
         {
-            await ScanVerb.PrintAsync(
-                context.Output,
-                text.Limit is { } limit ? query.Take(limit) : query,
-                text.KeysOnly,
-                cancellationToken
-            );
+            var rows = text.Limit is { } limit ? query.Take(limit) : query;
+            if (
+                !await ScanVerb.PrintAsync(context.Output, rows, text.KeysOnly, cancellationToken)
+                && !context.Output.IsJson
+                && !text.KeysOnly
+            )
+                context.Output.Note("No match. A query sees only values with a JSON content type, and \"1\" is not 1.");
             return ExitCode.Success;
         }
         catch (GrainDbException refusal) when (refusal.Code == "index_needed")

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using GrainDb.Engine.Participants;
 using GrainDb.Engine.Ring;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Backups;

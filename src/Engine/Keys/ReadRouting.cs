@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -18,6 +19,7 @@ internal sealed class ReadRouting(
     ILeaderHost host,
     ICatalog catalog,
     RangeRouter router,
+    Func<RangeId, RangeScan, ValueTask<ScanResult>> scanOwn,
     TimeProvider time
 ) : IRangeScans
 {
@@ -55,7 +57,10 @@ internal sealed class ReadRouting(
             : RouteAsync(
                 range,
                 request.Consistency,
-                node => nodes.ScanReplicaAsync(node, range.Id, request),
+                node =>
+                    node == nodes.Self && IsOfIndex(range, request)
+                        ? scanOwn(range.Id, request)
+                        : nodes.ScanReplicaAsync(node, range.Id, request),
                 leader => leader.ScanAsync(ofLeader)
             );
     }
@@ -75,6 +80,12 @@ internal sealed class ReadRouting(
             || reader is not null
             || !NearestReplicas.IsNearerThanLeader(catalog.Current!, range, nodes.Self)
         );
+
+    /// <summary>
+    /// These reads are so small that a call of this node's own replica grain would cost more than they do.
+    /// </summary>
+    private static bool IsOfIndex(RangeDescriptor range, RangeScan request) =>
+        request.Keys is not null || SystemNames.HasEntries(range.Keyspace);
 
     private async ValueTask<TResult> RouteAsync<TResult>(
         RangeDescriptor range,

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;

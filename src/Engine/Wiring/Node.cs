@@ -19,7 +19,8 @@ internal sealed class Node : IDisposable
         Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
         Replicas = new(host, host.Taps.Recovery(Reports));
         Control = new(host, Replicas);
-        Requests = new(host, Replicas, Control);
+        Reads = new(host.Nodes, Replicas.Strong, Control.View);
+        Requests = new(host, Replicas, Control, Reads);
         Queries = new(host, Replicas, Control, Requests);
         Moves = new(host, Replicas, Control);
         Repairs = new(host, Replicas, Control, Requests);
@@ -27,7 +28,6 @@ internal sealed class Node : IDisposable
 
         Endpoint = new(host, Replicas, Repairs.Filling);
         Acceptors = new(host.Nodes, Replicas.Strong, Control.View, host.Time);
-        Reads = new(host.Nodes, Replicas.Strong, Control.View);
 
         IJob[] jobs = [Control.KeyspaceJob, .. Moves.Jobs, .. Repairs.Jobs];
         Loops =

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Leasing;
@@ -16,7 +17,7 @@ internal sealed class RequestParts : IDisposable
 {
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
 
-    public RequestParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control)
+    public RequestParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control, ReplicaReads own)
     {
         var (nodes, leaders, clock, time) = (host.Nodes, replicas.Leaders, host.Clock, host.Time);
         var (view, router) = (control.View, control.Router);
@@ -33,7 +34,7 @@ internal sealed class RequestParts : IDisposable
         Context = host.Taps.Coordination(NewContext(host, leaders, view));
 
         Refusals = new(view, router);
-        var reads = new ReadRouting(nodes, leaders, view, router, time);
+        var reads = new ReadRouting(nodes, leaders, view, router, own.ScanAsync, time);
         Keys = new(view, control.Requests, nodes, leaders, router, reads, control.Fence, Refusals, Context, time);
         Lookups = new(router, reads);
         Feeds = new(view, control.Requests, router, nodes, clock, time);

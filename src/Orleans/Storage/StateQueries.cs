@@ -1,7 +1,6 @@
 using System.Linq.Expressions;
 using System.Security.Cryptography;
 using System.Text;
-using GrainDb.Client;
 using GrainDb.Providers.Rows;
 using GrainDb.Shared.Queries;
 using Microsoft.Extensions.DependencyInjection;

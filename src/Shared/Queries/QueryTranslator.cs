@@ -78,7 +78,7 @@ internal sealed class QueryTranslator
     private static bool IsOrdinal(IEnumerable values) =>
         values is HashSet<string> set
             ? StringComparer.IsWellKnownOrdinalComparer(set.Comparer!, out var ignoresCase) && !ignoresCase
-            : values is not ICollection<string> or (IList<string> and not ISet<string>);
+            : values is (not ICollection<string>) or (IList<string> and not ISet<string>);
 
     private bool IsStored(Expression expression) => Expressions.Uses(expression, _roots.Keys);
 

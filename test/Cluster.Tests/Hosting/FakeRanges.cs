@@ -95,7 +95,14 @@ internal sealed class FakeRanges
             Nodes,
             host,
             Calls,
-            new ReadRouting(Nodes, host, Cache, Calls, Time),
+            new ReadRouting(
+                Nodes,
+                host,
+                Cache,
+                Calls,
+                (range, scan) => Nodes.ScanReplicaAsync(Nodes.Self, range, scan),
+                Time
+            ),
             Fence,
             new RefusalRanges(Cache, Calls),
             new CoordinatorContext

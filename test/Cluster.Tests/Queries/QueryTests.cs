@@ -4,8 +4,6 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
-using GrainDb.Support;
-using GrainDb.Testing;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
 
 namespace GrainDb.Cluster.Tests.Queries;

@@ -2,7 +2,6 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
-using GrainDb.Testing;
 
 namespace GrainDb.Cluster.Tests.Queries;
 

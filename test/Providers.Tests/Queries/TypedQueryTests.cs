@@ -2,13 +2,10 @@ using System.Linq.Expressions;
 using GrainDb.Client;
 using GrainDb.Providers.Storage;
 using GrainDb.Server;
-using GrainDb.Support;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit;
-using static GrainDb.Providers.Tests.Hosts;
 
 namespace GrainDb.Providers.Tests.Queries;
 

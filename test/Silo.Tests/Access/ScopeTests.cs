@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Text;
 using GrainDb.Api.Conflicts;
 using GrainDb.Api.Keys;
-using GrainDb.Client;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;

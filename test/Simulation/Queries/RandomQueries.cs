@@ -1,4 +1,3 @@
-using GrainDb.Engine.Filters;
 using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Simulation.Queries;
