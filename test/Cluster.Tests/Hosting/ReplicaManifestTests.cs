@@ -35,7 +35,10 @@ public sealed class ReplicaManifestTests : IDisposable
         _manifest.OfferMeta(Second);
 
         var loaded = Load();
-        Assert.Equal(new ReplicaManifest.Entry(First, IsOpened: true, Voters), loaded.Find(Range));
+        Assert.Equal(
+            new ReplicaManifest.Entry(First, IsOpened: true, Voters) { HasHardState = true },
+            loaded.Find(Range)
+        );
         Assert.Equal(Second, loaded.MetaOfferedTo);
         Assert.Empty(loaded.PartlyRemoved);
     }

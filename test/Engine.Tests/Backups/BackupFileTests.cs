@@ -98,6 +98,7 @@ public sealed class BackupFileTests : IDisposable
             Conflict = ConflictPolicy.Counter,
             Sloppy = true,
             DefaultIsolation = IsolationLevel.Serializable,
+            Indexes = [new("i", [1], [2], """[{"path":"$.a","default":0}]""")],
         };
         HomeRule rule = new("us/", "us") { Survive = Survival.Region, Readers = ["ap"] };
         saved = saved with
@@ -150,7 +151,17 @@ public sealed class BackupFileTests : IDisposable
             ("us/", "us", Survival.Region, "ap"),
             (readRule.Prefix, readRule.Home, readRule.Survive, readRule.Readers.Single())
         );
-        Assert.Equal(saved, read with { SplitKeys = saved.SplitKeys, Regions = saved.Regions });
+        var (name, prefix, suffix, fields) = Assert.Single(read.Indexes!);
+        Assert.Equal(("i", 1, 2, saved.Indexes![0].Fields), (name, prefix.Single(), suffix.Single(), fields));
+        Assert.Equal(
+            saved,
+            read with
+            {
+                SplitKeys = saved.SplitKeys,
+                Regions = saved.Regions,
+                Indexes = saved.Indexes,
+            }
+        );
         var notSaved = typeof(KeyspaceDescriptor)
             .GetProperties()
             .Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));

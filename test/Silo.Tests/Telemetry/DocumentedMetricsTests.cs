@@ -24,7 +24,11 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     internal static IReadOnlyList<string> OfSettings { get; } =
     ["graindb_certificate_expiry_seconds", "graindb_backup_last_success_seconds"];
 
-    private static IEnumerable<string> Elsewhere => OfReaders.Concat(OfSettings);
+    /// <summary>These need an index. <c>KilledIndexTests</c> looks them up.</summary>
+    internal static IReadOnlyList<string> OfIndexes { get; } =
+    ["graindb_index_lag_seconds", "graindb_index_defined", "graindb_index_building"];
+
+    private static IEnumerable<string> Elsewhere => [.. OfReaders, .. OfSettings, .. OfIndexes];
 
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
