@@ -171,7 +171,10 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The newest backup is {{ $value | humanizeDuration }} old"
+          # Before the first success the time is zero, and the age counts from 1970.
+          summary: >-
+            {{ if gt $value 1e9 }}No backup has succeeded yet
+            {{- else }}The newest backup is {{ $value | humanizeDuration }} old{{ end }}
           description: See docs/operations/scheduled-backups.md#watch-it
 
       # For a cluster without --backup-every, of which you take one backup a day.

@@ -2,6 +2,7 @@ using System.Net;
 using GrainDb.Client;
 using GrainDb.Silo.Tests.Telemetry;
 using GrainDb.Support;
+using Xunit;
 
 namespace GrainDb.Silo.Tests.Queries;
 
