@@ -200,6 +200,7 @@ public sealed class QueryTests : IAsyncLifetime
     [LongFact]
     public async Task On_full_disks_queries_scan_and_the_index_is_built_when_there_is_room()
     {
+        await _shop.CountPagesAsync(); // a range that was never used has no log yet, which needs room
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, 0);
         await _shop.SendAsync($"PUT {_shop.IndexPath}", 201, Shop.Index);
