@@ -36,7 +36,7 @@ internal static class QueryRun
                 IndexBatch = keys.Draw.Any(1, 1, 4, 100),
             }
         );
-        var keyspace = RequestHistory.Keyspace with { Retention = TimeSpan.FromDays(7) }; // the judge needs all versions
+        var keyspace = RequestHistory.Keyspace with { Retention = TimeSpan.FromDays(7) }; // for the judge
         cluster.Create(
             seed % 3 == 0
                 ? keyspace with
