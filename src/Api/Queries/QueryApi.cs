@@ -30,6 +30,8 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
             .WithReadParameters()
             .WithAnswer(StatusCodes.Status200OK, "A page.", typeof(QueryPage))
             .WithResponseHeader(KeyHeaders.ReadTimestamp, "The snapshot that was read.")
+            .WithResponseHeader(KeyHeaders.StalenessMs, "The most that the snapshot is behind the present.")
+            .WithResponseHeader(KeyHeaders.ServedBy, "The last replica that a scan read; absent with an index.")
             .WithResponseHeader(KeyHeaders.Session, "The session's new token.")
             .WithErrors([
                 .. KeyRouteDocs.ReadErrors,

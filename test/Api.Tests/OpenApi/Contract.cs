@@ -162,23 +162,37 @@ internal static class Contract
                 .Select(error => $"#{results.InstanceLocation}: {error}")
                 .Concat(results.Details.SelectMany(ErrorsOf));
 
-    /// <summary>Copies a schema with its references resolved, and forbids members that it does not name.</summary>
+    /// <summary>Copies a schema with the components that it uses, and forbids members that it does not name.</summary>
     private static JsonObject Close(JsonElement schema)
     {
-        if (At(schema, "$ref") is { } reference)
-            return Close(Component(reference.GetString()!.Split('/')[^1]));
+        var named = new JsonObject();
+        var root = Close(schema, named);
+        root["$defs"] = named;
+        return root;
+    }
+
+    /// <summary>Adds each component to <paramref name="named"/> once, because a condition has conditions.</summary>
+    private static JsonObject Close(JsonElement schema, JsonObject named)
+    {
+        if (At(schema, "$ref")?.GetString()!.Split('/')[^1] is { } name)
+        {
+            if (named.TryAdd(name, value: null))
+                named[name] = Close(Component(name), named);
+            return new() { ["$ref"] = $"#/$defs/{name}" };
+        }
+
         var closed = new JsonObject();
         if (At(schema, "properties") is not null)
             closed["additionalProperties"] = false;
         foreach (var keyword in schema.EnumerateObject().Where(keyword => keyword.Name != "description"))
             closed[keyword.Name] = keyword.Name switch
             {
-                "items" or "additionalProperties" => Close(keyword.Value),
-                "anyOf" => new JsonArray([.. keyword.Value.EnumerateArray().Select(Close)]),
+                "items" or "additionalProperties" => Close(keyword.Value, named),
+                "anyOf" => new JsonArray([.. keyword.Value.EnumerateArray().Select(each => Close(each, named))]),
                 "properties" => new JsonObject(
                     keyword
                         .Value.EnumerateObject()
-                        .Select(member => KeyValuePair.Create(member.Name, (JsonNode?)Close(member.Value)))
+                        .Select(member => KeyValuePair.Create(member.Name, (JsonNode?)Close(member.Value, named)))
                 ),
                 _ => JsonNode.Parse(keyword.Value.GetRawText()),
             };
