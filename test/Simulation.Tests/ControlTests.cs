@@ -38,6 +38,8 @@ public sealed class ControlTests
     [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
     [InlineData(nameof(RoutingFaults.IgnoreFailover), 7, "what it has read of a lost write")]
     [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 4, "reading all keys", "MislayReplicas")]
+    [InlineData(nameof(ControlFaults.TrustOldAnswers), 4, "deletes a voter", "MislayReplicas")]
+    [InlineData(nameof(ControlFaults.AwaitSilentNodes), 1, "the catalog does not serve", "StartInCut")]
     public void An_error_breaks_its_property(string error, int seed, string property, string? scenario = null)
     {
         Type[] lists = [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults)];

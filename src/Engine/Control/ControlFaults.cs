@@ -30,6 +30,10 @@ internal static class ControlFaults
         DeleteBeforeCommit = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
+        // For that majority it counts voters that have not answered since the loss.
+        TrustOldAnswers = new(),
+        // A node that looks for the catalog waits for the answers of all nodes.
+        AwaitSilentNodes = new(),
         // Only the leader that began a split knows of it.
         SplitInMemory = new(),
         // Nobody asks for the leader of a range that was split off.

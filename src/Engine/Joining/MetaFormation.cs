@@ -34,8 +34,11 @@ namespace GrainDb.Engine.Joining;
 /// asks nobody. A peer that loses its disk after it has agreed counts as a voter that is down.
 /// </para>
 /// </summary>
-internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INodes nodes)
+internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INodes nodes, TimeProvider time)
 {
+    /// <summary>A node reads no catalog while it waits, so one silent node must not hold it up for long.</summary>
+    private static readonly TimeSpan AnswerWait = TimeSpan.FromSeconds(1);
+
     public bool FormsMetaRange => node.BootstrapNodes[0] == node.Name;
 
     /// <summary>
@@ -54,7 +57,7 @@ internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INo
             return $"node {node.Name} has no replica of the catalog";
         if (!IsFormedHere(own))
         {
-            if (await LearnAsync(cancellationToken) is { DatabaseId: { } database })
+            if (await LearnAsync(Timeout.InfiniteTimeSpan, cancellationToken) is { DatabaseId: { } database })
                 return $"database {NodeIdentity.NameOf(database)} already exists";
             var absent = node.BootstrapNodes.Where(name => !nodes.IsUp(name)).ToList();
             if (absent.Count > 0)
@@ -87,14 +90,19 @@ internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INo
     /// timestamps. So a node that was down while the voters changed finds the present ones, even if none of the old
     /// ones is left. A node that belongs to a database ignores nodes of other databases.
     /// </summary>
+    public Task LearnAsync(CancellationToken cancellationToken) =>
+        LearnAsync(ControlFaults.AwaitSilentNodes ? Timeout.InfiniteTimeSpan : AnswerWait, cancellationToken);
+
     /// <returns>An answer from a member of a database; null if no live node is a member.</returns>
-    public async Task<MetaKnowledge?> LearnAsync(CancellationToken cancellationToken)
+    private async Task<MetaKnowledge?> LearnAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         MetaKnowledge? member = null;
-        var asked = nodes.Health.Up.Where(name => name != node.Name).Select(nodes.GetMetaKnowledgeAsync).ToList();
-        await ((Task)Task.WhenAll(asked)).WaitAsync(cancellationToken).Quietly();
-        cancellationToken.ThrowIfCancellationRequested();
-        foreach (var answer in asked.Where(answer => answer.IsCompletedSuccessfully).Select(answer => answer.Result))
+        var answers = await Task.WhenAll(
+            nodes
+                .Health.Up.Where(name => name != node.Name)
+                .Select(name => nodes.GetMetaKnowledgeAsync(name).OrDefaultAsync(timeout, time, cancellationToken))
+        );
+        foreach (var answer in answers.OfType<MetaKnowledge>())
         {
             storage.RememberMetaRange(answer.MetaRange, answer.AsOf, answer.DatabaseId);
             member = answer.DatabaseId is null ? member : answer;

@@ -24,6 +24,9 @@ public sealed partial class RangeLeader
     /// <summary>Voters that are lost for good and should be replaced.</summary>
     public IReadOnlyList<ReplicaDescriptor> LostVoters => _leadership.Log?.LostVoters ?? [];
 
+    /// <inheritdoc cref="ReplicatedLog.HasQuorumSinceLossOf"/>
+    internal bool HasQuorumSinceLossOf(Guid replica) => _leadership.Log?.HasQuorumSinceLossOf(replica) == true;
+
     /// <summary>The other replicas, with their progress and their last answers.</summary>
     public IReadOnlyList<(
         ReplicaDescriptor Replica,

@@ -79,7 +79,10 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
     public long RetryAt { get; set; }
 
     /// <summary>It said that it is lost for good.</summary>
-    public bool IsLost { get; set; }
+    public bool IsLost => LostAfter is not null;
+
+    /// <summary>Number of the last request sent when the leader learned of that; null while it is not lost.</summary>
+    public long? LostAfter { get; set; }
 
     /// <summary>Its log ended before <see cref="Match"/>, and it has not said yet that it recovers.</summary>
     public bool HasForgotten { get; set; }

@@ -59,6 +59,16 @@ internal sealed partial class ReplicatedLog
         }
     }
 
+    /// <summary>
+    /// Whether a quorum has acknowledged requests that left after a voter said that it is lost. Older answers prove
+    /// nothing, because one event may have taken several disks.
+    /// </summary>
+    public bool HasQuorumSinceLossOf(Guid replica)
+    {
+        lock (_gate)
+            return _peers.GetValueOrDefault(replica)?.LostAfter is { } asked && IsConfirmed(asked, without: replica);
+    }
+
     /// <summary>What is known of the other replicas, for reports.</summary>
     public IReadOnlyList<(ReplicaDescriptor Replica, Lsn Match, Lsn Applied, AppendOutcome? Last, string? Detail)> Peers
     {

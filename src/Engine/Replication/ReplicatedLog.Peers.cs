@@ -329,7 +329,7 @@ internal sealed partial class ReplicatedLog
                 OnRecovering(peer, answer.Recovery);
                 break;
             case AppendOutcome.UnknownReplica:
-                peer.IsLost = true;
+                peer.LostAfter ??= _sendNumber;
                 break;
             default:
                 return new DeposedException($"{peer.Replica.Node} follows epoch {answer.PromisedEpoch}");

@@ -120,7 +120,7 @@ internal sealed partial class ReplicatedLog
                     return false;
                 case AppendOutcome.UnknownReplica:
                     lock (_gate)
-                        peer.IsLost = true;
+                        peer.LostAfter ??= _sendNumber;
                     return false;
                 default:
                     lock (_gate)

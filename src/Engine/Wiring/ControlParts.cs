@@ -39,7 +39,7 @@ internal sealed class ControlParts
         KeyspaceJob = new(Requests, nodes, created, Router, Majorities, time, host.Log<KeyspaceJob>());
         Keyspaces = new(nodes, Requests, KeyspaceJob, created, Majorities, host.Clock, time);
 
-        Formation = new(host.Settings, replicas.Storage, nodes);
+        Formation = new(host.Settings, replicas.Storage, nodes, host.Time);
         Registration = new(
             host.Settings,
             nodes,

@@ -101,8 +101,12 @@ internal sealed class Director
         if (spare is [])
             return null;
         var target = spare[_random.Next(spare.Length)].Name;
+
+        // For the same reason only the jobs move an only voter, in two changes.
         _cluster.Begin(_cluster[leader.Candidate.Node], node =>
-            Interferes ? ChangeAsync(node, leader, leaving, target) : MoveAsync(node, leaving.Node, target)
+            Interferes && voters.Length > 1
+                ? ChangeAsync(node, leader, leaving, target)
+                : MoveAsync(node, leaving.Node, target)
         );
         return [leader.Candidate.Node, target];
     }

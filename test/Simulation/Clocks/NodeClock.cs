@@ -8,7 +8,8 @@ namespace GrainDb.Simulation.Clocks;
 /// </summary>
 internal sealed class NodeClock(SimulatedProcess process, ClockFaults faults, Random random) : TimeProvider
 {
-    public static readonly DateTimeOffset Beginning = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    /// <summary>In the middle of a period of <c>Erasure</c>, whose end wakes idle ranges.</summary>
+    public static readonly DateTimeOffset Beginning = new(2026, 1, 4, 0, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan LatestTimer = TimeSpan.FromMilliseconds(2);
 
     private readonly long _started = process.World.Now;

@@ -111,7 +111,13 @@ internal sealed class JobScenarios(SimulatedCluster cluster)
         End(); // the range is led
         var range = cluster.Any(_keys.Ranges);
         var mislaid = range.Nodes.TakeLast((_factor + 1) / 2).Select(cluster.MachineOf).ToList();
-        mislaid.ForEach(node => Rename(node, $"{range.Id}", "mislaid"));
+        mislaid.ForEach(node => node.Kill());
+        foreach (var node in mislaid)
+        {
+            Rename(node, $"{range.Id}", "mislaid");
+            cluster.WaitUpTo(1);
+        }
+
         cluster.Wait(TimeSpan.FromSeconds(10));
         mislaid.ForEach(node => Rename(node, "mislaid", $"{range.Id}"));
         End();

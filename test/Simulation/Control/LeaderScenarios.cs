@@ -33,7 +33,7 @@ internal sealed class LeaderScenarios(SimulatedCluster cluster)
         cluster.Create(SystemKeyspaces.LeasesKeyspace(region: null) with { ReplicationFactor = factor });
         if (!cluster.HasFailed)
             Balance();
-        return [Kill, Pause, Cut, Deafen, Drain, Reorder, LoseElections, SetClockWrong, BreakAnything];
+        return [Kill, Pause, Cut, Deafen, Drain, Reorder, LoseElections, SetClockWrong, StartInCut, BreakAnything];
     }
 
     private void Kill() => Lose("a kill", cluster.Kill);
@@ -50,6 +50,16 @@ internal sealed class LeaderScenarios(SimulatedCluster cluster)
         Serves(fault, except: node);
         cluster.Wait(MemberTable.DeclaredDeadAfter);
         cluster.Restart(node);
+        Balance();
+    }
+
+    /// <summary>The first questions of a starting node get no answer.</summary>
+    private void StartInCut()
+    {
+        var node = AnyNode();
+        cluster.Cut(node);
+        cluster.Restart(node);
+        cluster.WaitUpTo(4);
         Balance();
     }
 

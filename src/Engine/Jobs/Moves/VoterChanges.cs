@@ -51,7 +51,7 @@ internal sealed class VoterChanges(
         var move = catalog.Current?.FindMove(range);
         if (
             leader.LostVoters is [var lost, ..]
-            && (CanCommit(leader) || ControlFaults.ReplaceWithoutQuorum)
+            && (CanReplace(leader, lost) || ControlFaults.ReplaceWithoutQuorum)
             && nodes.IsUp(lost.Node)
             && !room.HasRefused(lost.Node, range)
             && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
@@ -79,8 +79,9 @@ internal sealed class VoterChanges(
     /// A change that cannot commit must not reach the log. It would need both the lost replica and the new one on the
     /// same node, so the return of the old disk would no longer help.
     /// </summary>
-    private bool CanCommit(RangeLeader leader) =>
+    private bool CanReplace(RangeLeader leader, ReplicaDescriptor lost) =>
         leader is { HasLease: true, Configuration.Voters: var voters }
+        && (leader.HasQuorumSinceLossOf(lost.Id) || ControlFaults.TrustOldAnswers)
         && voters.Except(leader.LostVoters).Count(voter => nodes.IsUp(voter.Node)) * 2 > voters.Length;
 
     private JobStep Finishing(RangeLeader leader, Func<RangeLeader, CancellationToken, Task> run) =>
