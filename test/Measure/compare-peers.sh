@@ -5,11 +5,13 @@
 #
 # With plain load generators, 64 connections, at the leader:     get scan put transfer
 # With .NET clients that know all endpoints, and so many tasks:  get:64 get:512 put:64 put:512
-# Only on GrainDb, over all nodes: spread (puts), orders.
+# Only on GrainDb, over all nodes: spread (puts), hashed (over 32 partitions), eventual (at quorum), orders.
 # Only on GrainDb, at the leader: lone (puts of one client), tail (puts at half of the slowest side's rate).
 #
 # Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds. Transfers and orders get twice the
 # time, and three times the warm-up. Values have 256 bytes. KEYS (20000), BASE_PORT (28000), CONFIGURATION (Release).
+# For GrainDb it also prints what one operation costs all nodes, by their /metrics: flushes, Orleans' messages between
+# nodes, work items of the pool, and allocated KB. These counts vary less than the rates.
 # SIDES (graindb partitions postgres multiplexed redis etcd): `partitions` is graindb with 32 of them, and `multiplexed`
 # is Npgsql with Multiplexing=true. BINARY: the program, by default the build that `dotnet pack` packs. BEFORE: another
 # one, as the side `before`.
@@ -23,7 +25,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28000}
 export KEYS=${KEYS:-20000}
-known="get scan get:64 get:512 put put:64 put:512 lone tail spread transfer orders"
+known="get scan get:64 get:512 put put:64 put:512 lone tail spread hashed eventual transfer orders"
 read -ra cases <<<"${*:-$known}"
 read -ra sides <<<"${SIDES:-graindb partitions postgres multiplexed redis etcd}${BEFORE:+ before}"
 for each in "${cases[@]}"; do
@@ -38,8 +40,8 @@ done
 
 for side in "${sides[@]}"; do prepare "$side"; done
 echo "$(nproc) cores, $KEYS keys, medians of ${ROUNDS:=5} rounds of ${SECS:=4} s"
-row() { printf '%-15s %-12s %9s %12s %10s %8s %8s\n' "$@"; }
-row case side "a second" "first/this" "server us" "p50 ms" "p99 ms"
+row() { printf '%-15s %-12s %9s %12s %10s %8s %8s %8s %9s %6s %6s\n' "$@"; }
+row case side "a second" "first/this" "server us" "p50 ms" "p99 ms" flushes messages items KB
 for each in "${cases[@]}"; do
     mapfile -t able < <(for side in "${sides[@]}"; do ! can_run "$side" "$each" || echo "$side"; done)
     [ "${#able[@]}" -gt 0 ] || continue
@@ -58,8 +60,9 @@ for each in "${cases[@]}"; do
     done
     for side in "${able[@]}"; do
         file="$scratch/$each $side"
+        mapfile -t medians < <(for column in {2..8}; do median "$file" "$column"; done)
         row "$each" "$side" "$(median "$file" 1)" \
             "$(awk "BEGIN { printf \"%.2f\", $(median "$scratch/$each ${able[0]}" 1) / $(median "$file" 1) }")" \
-            "$(median "$file" 2)" "$(median "$file" 3)" "$(median "$file" 4)"
+            "${medians[@]}"
     done
 done

@@ -20,6 +20,10 @@ can_run() { # side case
     esac
 }
 
+create_keyspace() { # side name settings
+    curl -fsS -X PUT --json "$3" "http://127.0.0.1:${port[$1]}/v1/keyspaces/$2"
+}
+
 prepare() { # side
     if [[ $1 =~ etcd|redis && ! -e $scratch/client ]]; then
         GO111MODULE=off GOPATH=/usr/share/gocode env -C "$repository/test/Measure/compare/client" \
@@ -30,11 +34,10 @@ prepare() { # side
             start_graindb "$1" "${program[$1]}" "${port[$1]}"
             load_loadtool "$(urls "${port[$1]}")" transfer 1 # creates the keyspace of the accounts
             load_dotnet "$1" fill 64 0
+            create_keyspace "$1" partitions '{"partitioning":"hash","partitions":32}'
+            create_keyspace "$1" eventual '{"family":"eventual"}'
             ;;
-        partitions)
-            curl -fsS -X PUT --json '{"partitioning":"hash","partitions":32}' \
-                "http://127.0.0.1:${port[graindb]}/v1/keyspaces/partitions"
-            ;;
+        partitions) ;; # a keyspace of the side graindb
         postgres | multiplexed)
             [ -z "${postgres_port:-}" ] || return 0
             start_postgres $((base + 21)) 1GB
@@ -99,7 +102,7 @@ load() { # side case seconds
     local keys=$KEYS
     [ "$2" != transfer ] || keys=$accounts
     case $1/$2 in
-        partitions/spread) load_loadtool "$(urls "${port[graindb]}")" put "$3" --keyspace partitions ;;
+        partitions/spread) load graindb hashed "$3" ;;
         partitions/*) load_dotnet graindb partitions "${2#*:}" "$3" ;;
         */*:*) load_dotnet "$1" "${2%:*}" "${2#*:}" "$3" ;;
         postgres/*)
@@ -119,6 +122,8 @@ load() { # side case seconds
             DOTNET_TieredCompilation=0 load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load"
             ;;
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
+        */hashed) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
+        */eventual) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace eventual --consistency quorum ;;
         */orders)
             "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
                 /per second/ { rate = $(NF - 2) }
@@ -129,12 +134,33 @@ load() { # side case seconds
     esac
 }
 
-measure() { # side case seconds: prints operations a second, microseconds of the servers for each, p50 and p99
-    local servers=${1/multiplexed/postgres} before
+counts() { # side: flushes, messages, work items and KB of all nodes so far; nothing for another database
+    is_graindb "$1" || return 0
+    curl -fsS "http://127.0.0.1:[${port[$1]}-$((port[$1] + 2))]/metrics" | awk '
+        { sub(/\{.*\}/, ""); sum[$1] += $2 }
+        END {
+            printf "%.0f %.0f %.0f %.0f\n", sum["graindb_wal_fsync_duration_seconds_count"],
+                sum["orleans_messaging_sent_messages_size_bytes_count"],
+                sum["dotnet_thread_pool_work_item_count_total"],
+                sum["dotnet_gc_heap_total_allocated_bytes_total"] / 1000
+        }'
+}
+
+measure() { # side case seconds: prints operations a second, the servers' microseconds for each, p50, p99 and the counts
+    local servers=${1/multiplexed/postgres} before used first last
     servers=${servers/partitions/graindb}
+    first=$(counts "$servers")
     before=$(microseconds "$servers")
     load "$@" >"$scratch/report"
+    used=$(($(microseconds "$servers") - before))
+    last=$(counts "$servers")
     grep -qw 'errors=0' "$scratch/report" || { echo "compare-peers: $1 $2: $(cat "$scratch/report")" >&2; exit 1; }
-    awk -F '[ =]' -v used=$(($(microseconds "$servers") - before)) -v seconds="$3" \
-        '{ printf "%d %.0f %s %s\n", $2, used / $2 / (seconds + $10), $4, $6 }' "$scratch/report"
+    awk -F '[ =]' -v used="$used" -v seconds="$3" -v counts="$first $last" '{
+        operations = $2 * (seconds + $10)
+        printf "%d %.0f %s %s", $2, used / operations, $4, $6
+        known = split(counts, count, " ")
+        for (i = 1; i <= 4; i++)
+            printf " %s", known ? sprintf(i <= 2 ? "%.2f" : "%.0f", (count[i + 4] - count[i]) / operations) : "-"
+        print ""
+    }' "$scratch/report"
 }
