@@ -50,6 +50,9 @@ public sealed record BackupPart(
 {
     /// <summary>The times whose writes forced failovers have taken from it, oldest first.</summary>
     public IReadOnlyList<LostInterval> Lost { get; init; } = [];
+
+    /// <summary>Of an eventual keyspace whose replicas agreed, see <see cref="PartitionDigests"/>; else null.</summary>
+    public string? Digest { get; init; }
 }
 
 /// <summary>A time whose writes a forced failover has taken back. Backups from before it may have them.</summary>

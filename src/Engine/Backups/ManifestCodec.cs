@@ -69,6 +69,7 @@ internal static partial class ManifestCodec
             part.Blocks
         )
         {
+            Digest = part.Digest,
             Lost = NullIfEmpty([
                 .. part.Lost.Select(lost => new Interval(lost.After.ToString(), lost.UpTo.ToString())),
             ]),
@@ -84,6 +85,7 @@ internal static partial class ManifestCodec
             part.Blocks
         )
         {
+            Digest = part.Digest,
             Lost =
             [
                 .. WithoutNull(part.Lost ?? []).Select(lost => new LostInterval(Parse(lost.After), Parse(lost.UpTo))),
@@ -205,6 +207,9 @@ internal static partial class ManifestCodec
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<Interval>? Lost { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Digest { get; init; }
     }
 
     private sealed record Interval(string After, string UpTo);

@@ -117,8 +117,18 @@ internal sealed class BackupSteps(
 
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
-        var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         var earlier = FindContinued(previous?.Manifest.Parts ?? [], map);
+        var digest = map.Keyspace.Family == KeyspaceFamily.Eventual ? await transfer.DigestAsync(run, map) : null;
+        var part =
+            digest is not null && digest == earlier?.Digest
+                ? PartOf(map, isIncremental: true, at, writer.EndPart())
+                : await SaveKeysAsync(run, writer, map, earlier);
+        return part with { Digest = digest };
+    }
+
+    private async Task<BackupPart> SaveKeysAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart? earlier)
+    {
+        var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
         if (earlier is not null && !hasHistory)
             return PartOf(map, !await SaveIfChangedAsync(run, writer, map, earlier), at, writer.EndPart());
         if (earlier is not null && await TrySaveChangesAsync(run, writer, map))

@@ -74,6 +74,15 @@ internal sealed class KeyspaceTransfer(
             ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false)
             : ReadPartitionsAsync(run, map, ofAll: true);
 
+    /// <summary>The digest of an eventual keyspace, for which no key is read; null while replicas differ.</summary>
+    public async Task<string?> DigestAsync(JobRun run, KeyspaceMap map)
+    {
+        var roots = new List<ExchangeAnswer?[]>();
+        foreach (var range in map.Ranges)
+            roots.Add(await run.RetryAsync(() => ReadRootsAsync(range)));
+        return PartitionDigests.Of(roots);
+    }
+
     /// <summary>
     /// Makes versions durable on a quorum, in a keyspace that is being restored. Such a keyspace neither splits nor
     /// moves.
@@ -160,6 +169,32 @@ internal sealed class KeyspaceTransfer(
                 yield return new() { Versions = VersionBlock.Encode(rows) };
             } while (!after.IsEmpty);
         }
+    }
+
+    private async Task<ExchangeAnswer?[]> ReadRootsAsync(RangeDescriptor range)
+    {
+        var configuration = partitions.Find(range.Id)?.Configuration ?? throw Deleted(range.Keyspace);
+        var requests = configuration.All.Select(async replica =>
+            (
+                replica.Id,
+                Answer: await transport.OpenExchangeAsync(
+                    range.Id,
+                    replica,
+                    new(replica.Id, configuration.Version, Epoch: 0)
+                )
+            )
+        );
+        var answers = await QuorumAnswers.CollectAsync(
+            requests,
+            some =>
+                PartitionPages.IsQuorum(configuration, id =>
+                    Array.Exists(some, each => each.Id == id && PartitionDigests.Counts(each.Answer))
+                ),
+            time
+        );
+
+        // Without a quorum there is no digest. The read of the keys then waits for one, or says what is missing.
+        return [.. (answers ?? []).Select(each => each.Answer)];
     }
 
     private async Task<StatesPage[]> ReadReplicasAsync(RangeDescriptor range, ReadOnlyMemory<byte> after, bool ofAll)

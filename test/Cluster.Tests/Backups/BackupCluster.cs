@@ -28,14 +28,23 @@ internal sealed class BackupCluster(GrainDbCluster cluster, RecordedService serv
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public static async Task<BackupCluster> StartAsync(int nodes, TestDirectory backups)
+    public static async Task<BackupCluster> StartAsync(
+        int nodes,
+        TestDirectory backups,
+        params IIncomingGrainCallFilter[] filters
+    )
     {
         var service = new RecordedService();
         var options = new GrainDbClusterOptions
         {
             Nodes = nodes,
             Patience = Hanging.Limit,
-            ConfigureNode = silo => silo.Services.AddSingleton<ISagaService>(service),
+            ConfigureNode = silo =>
+            {
+                silo.Services.AddSingleton<ISagaService>(service);
+                foreach (var filter in filters)
+                    silo.Services.AddSingleton(filter);
+            },
         };
         return new(
             await GrainDbCluster.StartStallFreeAsync(ClusterPlan.For(options) with { ServesHttp = false }),

@@ -14,7 +14,8 @@ internal static class EventualKeyspaces
         this GrainDbCluster cluster,
         string name,
         ConflictPolicy policy,
-        int partitions = 4
+        int partitions = 4,
+        int replicas = KeyspaceDescriptor.DefaultReplicationFactor
     )
     {
         var wanted = new KeyspaceDescriptor
@@ -24,6 +25,7 @@ internal static class EventualKeyspaces
             Partitioning = KeyspacePartitioning.Hash,
             Partitions = partitions,
             Conflict = policy,
+            ReplicationFactor = replicas,
         };
         await cluster.Keyspaces(0).CreateAsync(wanted, TestContext.Current.CancellationToken);
         await cluster.RefreshViewsAsync();
