@@ -11,9 +11,9 @@ public sealed class BrokenWriteIdTests
     [Theory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 61)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 240)]
     [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 40)]
-    [InlineData(nameof(WriteIdFaults.TrustRefusal), 3)]
+    [InlineData(nameof(WriteIdFaults.TrustRefusal), 5)]
     public void An_error_is_noticed(string error, int seed)
     {
         using var made = DeliberateErrors.Make(typeof(WriteIdFaults), error);

@@ -6,7 +6,7 @@ namespace GrainDb.Engine.Backups;
 
 /// <summary>
 /// Tells from the roots of the replicas' hash trees that an eventual keyspace has not changed. Pure. A backup takes the
-/// digest before it reads the keys, so its part has at least the states that the digest stands for.
+/// digest before and after it reads the keys, and keeps it only if both are equal.
 /// </summary>
 internal static class PartitionDigests
 {

@@ -57,6 +57,7 @@ internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INo
             return $"node {node.Name} has no replica of the catalog";
         if (!IsFormedHere(own))
         {
+            // No limit of its own: the node that is slow to answer may be a member of a database.
             if (await LearnAsync(Timeout.InfiniteTimeSpan, cancellationToken) is { DatabaseId: { } database })
                 return $"database {NodeIdentity.NameOf(database)} already exists";
             var absent = node.BootstrapNodes.Where(name => !nodes.IsUp(name)).ToList();
@@ -96,19 +97,20 @@ internal sealed class MetaFormation(INodeSettings node, NodeStorage storage, INo
     /// <returns>An answer from a member of a database; null if no live node is a member.</returns>
     private async Task<MetaKnowledge?> LearnAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        MetaKnowledge? member = null;
         var answers = await Task.WhenAll(
             nodes
                 .Health.Up.Where(name => name != node.Name)
-                .Select(name => nodes.GetMetaKnowledgeAsync(name).OrDefaultAsync(timeout, time, cancellationToken))
+                .Select(name => LearnFromAsync(name).OrDefaultAsync(timeout, time, cancellationToken))
         );
-        foreach (var answer in answers.OfType<MetaKnowledge>())
-        {
-            storage.RememberMetaRange(answer.MetaRange, answer.AsOf, answer.DatabaseId);
-            member = answer.DatabaseId is null ? member : answer;
-        }
+        return Array.FindLast(answers, answer => answer?.DatabaseId is not null);
+    }
 
-        return member;
+    /// <summary>An answer that comes too late for its round serves the next one.</summary>
+    private async Task<MetaKnowledge> LearnFromAsync(string name)
+    {
+        var answer = await nodes.GetMetaKnowledgeAsync(name);
+        storage.RememberMetaRange(answer.MetaRange, answer.AsOf, answer.DatabaseId);
+        return answer;
     }
 
     private static bool IsFormedHere(ReplicaManifest.Entry? own) =>

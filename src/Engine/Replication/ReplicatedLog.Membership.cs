@@ -155,6 +155,11 @@ internal sealed partial class ReplicatedLog
             {
                 if (!await HaveCaughtUpAsync([.. voters.Except(old.Voters)], timeout, catchingUp))
                     return Failure.NotApplied(ErrorCode.Unavailable, "the new replicas do not catch up");
+
+                // Voters may have lost their disks during the copy. A joint configuration that cannot commit would
+                // need more replicas back than the old one.
+                if (!await ConfirmAsync())
+                    return Failure.NotApplied(ErrorCode.Unavailable, "no quorum of the present voters answers");
                 if (await ProposeAsync(new RangeConfiguration(voters, old.Voters), timeout, enqueue) is { } failure)
                     return failure;
             }

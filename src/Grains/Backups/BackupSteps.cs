@@ -118,12 +118,18 @@ internal sealed class BackupSteps(
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
         var earlier = FindContinued(previous?.Manifest.Parts ?? [], map);
-        var digest = map.Keyspace.Family == KeyspaceFamily.Eventual ? await transfer.DigestAsync(run, map) : null;
-        var part =
-            digest is not null && digest == earlier?.Digest
-                ? PartOf(map, isIncremental: true, at, writer.EndPart())
-                : await SaveKeysAsync(run, writer, map, earlier);
-        return part with { Digest = digest };
+        var digest = await transfer.DigestAsync(run, map);
+        if (digest is not null && digest == earlier?.Digest)
+            return PartOf(map, isIncremental: true, at, writer.EndPart()) with { Digest = digest };
+        var part = await SaveKeysAsync(run, writer, map, earlier);
+
+        // The part may have a write from after the digest, which the database can lose again with a disk.
+        return digest is not null && digest == await transfer.DigestAsync(run, map)
+            ? part with
+            {
+                Digest = digest,
+            }
+            : part;
     }
 
     private async Task<BackupPart> SaveKeysAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart? earlier)

@@ -74,12 +74,22 @@ internal sealed class KeyspaceTransfer(
             ? ReadAsync(run, map, Timestamp.Zero, upTo, changesOnly: false)
             : ReadPartitionsAsync(run, map, ofAll: true);
 
-    /// <summary>The digest of an eventual keyspace, for which no key is read; null while replicas differ.</summary>
+    /// <summary>
+    /// The digest of an eventual keyspace, for which no key is read. Null for a strong keyspace, and while replicas
+    /// differ or no quorum answers.
+    /// </summary>
     public async Task<string?> DigestAsync(JobRun run, KeyspaceMap map)
     {
+        if (map.Keyspace.Family != KeyspaceFamily.Eventual)
+            return null;
         var roots = new List<ExchangeAnswer?[]>();
         foreach (var range in map.Ranges)
+        {
             roots.Add(await run.RetryAsync(() => ReadRootsAsync(range)));
+            if (PartitionDigests.Of([roots[^1]]) is null)
+                return null;
+        }
+
         return PartitionDigests.Of(roots);
     }
 

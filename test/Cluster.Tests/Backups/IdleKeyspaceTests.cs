@@ -1,5 +1,6 @@
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Interfaces.Eventual;
 
 namespace GrainDb.Cluster.Tests.Backups;

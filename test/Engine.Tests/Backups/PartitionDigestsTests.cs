@@ -1,5 +1,6 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Eventual;
+using Xunit;
 
 namespace GrainDb.Engine.Tests.Backups;
 

@@ -268,4 +268,26 @@ public sealed class ReplicatedRangeTests
         trio.Isolate("node3");
         Assert.Null(Write(trio, leader, "k", "w").Failure);
     }
+
+    [Fact]
+    public void A_change_of_the_voters_is_not_logged_when_no_quorum_answers()
+    {
+        var trio = new ReplicaTrio();
+        var leader = Start(trio, "node1");
+        Write(trio, leader, "k", "v");
+        var own = trio.Replicas["node1"].Replica;
+        var end = own.GetFigures().LastLsn;
+        trio.Isolate("node1");
+
+        var failure = trio.Run(
+            leader.ChangeMembershipAsync(
+                [ReplicaTrio.IdOf("node1"), ReplicaTrio.IdOf("node2")],
+                TimeSpan.FromSeconds(5),
+                TestContext.Current.CancellationToken
+            )
+        );
+
+        Assert.Equal("no quorum of the present voters answers", failure?.Detail);
+        Assert.Equal(end, own.GetFigures().LastLsn);
+    }
 }
