@@ -40,7 +40,7 @@ public sealed class QueryTests
             error,
             seed,
             each => QueryRun.One(each, Trace.None).Violation?.Contains(property, StringComparison.Ordinal) == true,
-            maxSeeds: 40
+            maxSeeds: 200
         );
     }
 }
