@@ -16,13 +16,13 @@ public sealed class BrokenSplitTests
     private static readonly string[] NotHere = [nameof(SplittingFaults.CollectMeanwhile)];
 
     [Theory]
-    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 6)]
+    [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 1)]
     [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 1)]
-    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 9)]
-    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 26)]
+    [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 5)]
+    [InlineData(nameof(SplittingFaults.EarlyCheckpoint), false, nameof(Scenario.None), 9)]
     [InlineData(nameof(SplittingFaults.ChangeVotersMeanwhile), false, nameof(Scenario.ManySplits), 3)]
     [InlineData(nameof(SplittingFaults.ForgetWriteIds), false, nameof(Scenario.None), 21)]
-    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.ManySplits), 28)]
+    [InlineData(nameof(SplittingFaults.SplitPrepared), true, nameof(Scenario.ManySplits), 5)]
     [InlineData(nameof(SplittingFaults.ForgetResults), true, nameof(Scenario.None), 127)]
     [InlineData(nameof(SplittingFaults.ForgetDecisions), true, nameof(Scenario.GivenUp), 1)]
     public void An_error_is_noticed(string error, bool transactions, string scenario, int seed)
@@ -42,7 +42,7 @@ public sealed class BrokenSplitTests
 
     [Fact]
     public void A_node_that_has_missed_one_split_must_not_enter_the_next_into_the_catalog() =>
-        SeedSearch.Notices(OfItsOwnTest, knownSeed: 344, seed =>
+        SeedSearch.Notices(OfItsOwnTest, knownSeed: 589, seed =>
         {
             Assert.Empty(Run.One(seed, new RunOptions(), Trace.None).Violations);
             using var made = DeliberateErrors.Make(typeof(SplittingFaults), OfItsOwnTest);

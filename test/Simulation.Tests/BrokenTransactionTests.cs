@@ -22,14 +22,14 @@ public sealed class BrokenTransactionTests
     ];
 
     [Theory]
-    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Scenario.None), 17)]
+    [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Scenario.None), 15)]
     [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Scenario.ClocksApart), 2)]
     [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Scenario.ClocksApart), 2)]
     [InlineData(nameof(TransactionFaults.NoRaise), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(TransactionFaults.LatePrepare), nameof(Scenario.LateDecision), 8)]
     [InlineData(nameof(TransactionFaults.SkipUncertainty), nameof(Scenario.ClocksApart), 3)]
     [InlineData(nameof(TransactionFaults.ForgetIntentInClosed), nameof(Scenario.LateDecision), 5)]
-    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Scenario.None), 7)]
+    [InlineData(nameof(TransactionFaults.FeedPastIntent), nameof(Scenario.None), 8)]
     [InlineData(nameof(CoordinatorFaults.ResolveBeforeDecision), nameof(Scenario.None), 1)]
     [InlineData(nameof(TransactionFaults.ForgetDecision), nameof(Scenario.LateDecision), 8)]
     [InlineData(nameof(TransactionFaults.AnchorBelowPrepares), nameof(Scenario.ClocksApart), 1)]
@@ -38,10 +38,10 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Scenario.None), 21)]
     [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Scenario.LateDecision), 36)]
-    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.ClocksApart), 3)]
-    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 2)]
+    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.ClocksApart), 2)]
+    [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 1)]
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 8)]
-    [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 19)]
+    [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 15)]
     public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(

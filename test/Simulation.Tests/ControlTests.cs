@@ -21,14 +21,14 @@ public sealed class ControlTests
         );
 
     [Theory]
-    [InlineData(nameof(ControlFaults.IgnoreDrain), 1, "campaigns while it drains")]
-    [InlineData(nameof(ControlFaults.CountSeconds), 17, "a paused node suspects")]
+    [InlineData(nameof(ControlFaults.IgnoreDrain), 25, "campaigns while it drains")]
+    [InlineData(nameof(ControlFaults.CountSeconds), 73, "a paused node suspects")]
     [InlineData(nameof(ControlFaults.NeverStepDown), 2, "does not serve within")]
     [InlineData(nameof(ControlFaults.DrainWithoutQuorum), 2, "does not serve within")]
     [InlineData(nameof(ControlFaults.OnlyFirstCampaigns), 1, "does not serve within")]
     [InlineData(nameof(ControlFaults.StaleCatalog), 9, "than one handover", "Reorder")]
-    [InlineData(nameof(ControlFaults.NoBackoff), 9, "twice in one back-off")]
-    [InlineData(nameof(ControlFaults.NoTransferGrace), 1, "against its transferee")]
+    [InlineData(nameof(ControlFaults.NoBackoff), 25, "twice in one back-off")]
+    [InlineData(nameof(ControlFaults.NoTransferGrace), 129, "against its transferee")]
     [InlineData(nameof(ControlFaults.RefuseAtOnce), 3, "fails without a fault")]
     [InlineData(nameof(ControlFaults.DeleteBeforeCommit), 3, "deletes a voter")]
     [InlineData(nameof(ControlFaults.SplitInMemory), 78, "of healing: a split", "Split")]
@@ -38,7 +38,7 @@ public sealed class ControlTests
     [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
     [InlineData(nameof(RoutingFaults.IgnoreFailover), 7, "what it has read of a lost write")]
     [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 4, "reading all keys", "MislayReplicas")]
-    [InlineData(nameof(ControlFaults.TrustOldAnswers), 4, "deletes a voter", "MislayReplicas")]
+    [InlineData(nameof(ControlFaults.TrustOldAnswers), 12, "deletes a voter", "MislayReplicas")]
     [InlineData(nameof(ControlFaults.AwaitSilentNodes), 1, "the catalog does not serve", "StartInCut")]
     public void An_error_breaks_its_property(string error, int seed, string property, string? scenario = null)
     {

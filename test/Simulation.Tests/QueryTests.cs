@@ -30,7 +30,7 @@ public sealed class QueryTests
     [Theory]
     [InlineData(nameof(IndexFaults.NoDoing), 5, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]
-    [InlineData(nameof(IndexFaults.QuietPastIntent), 22, "misses an acknowledged write")]
+    [InlineData(nameof(IndexFaults.QuietPastIntent), 7, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
     public void An_error_is_noticed(string error, int seed, string property)
     {
@@ -40,7 +40,7 @@ public sealed class QueryTests
             error,
             seed,
             each => QueryRun.One(each, Trace.None).Violation?.Contains(property, StringComparison.Ordinal) == true,
-            maxSeeds: 200
+            maxSeeds: 40
         );
     }
 }

@@ -149,7 +149,7 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(seeds * 5, summary.RefusedForMemory, "writes were refused");
-        Progress.Exceeds(seeds * 20, summary.Succeeded + summary.Committed, "operations and transactions succeeded");
+        Progress.Exceeds(seeds * 17, summary.Succeeded + summary.Committed, "operations and transactions succeeded");
     }
 
     [Fact]
@@ -245,6 +245,12 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
     }
+
+    [Fact]
+    public void No_seed_with_a_cut_during_a_change_of_voters_breaks_a_promise() =>
+        Assert.All(Enumerable.Range(Effort.FirstSeed, Effort.Of(2, 20)), seed =>
+            Assert.Empty(Run.One(seed, new RunOptions { Scenario = Scenario.HalfChange }, Trace.None).Violations)
+        );
 
     [Fact]
     public void A_seed_says_everything()

@@ -30,7 +30,7 @@ internal static class ControlFaults
         DeleteBeforeCommit = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
-        // For that majority it counts voters that have not answered since the loss.
+        // A leader changes the voters without a new answer from a quorum.
         TrustOldAnswers = new(),
         // A node that looks for the catalog waits for the answers of all nodes.
         AwaitSilentNodes = new(),

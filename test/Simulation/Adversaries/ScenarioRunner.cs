@@ -71,6 +71,7 @@ internal sealed partial class ScenarioRunner
                     Scenario.FigureEight => FigureEightAsync(),
                     Scenario.SourceMovesOn => SourceMovesOnAsync(),
                     Scenario.OldVoters => OldVotersAsync(),
+                    Scenario.HalfChange => HalfChangeAsync(),
                     _ => TransfersAsync(),
                 }
             );
@@ -207,6 +208,22 @@ internal sealed partial class ScenarioRunner
         Mend(first.Name, third.Name);
         _director.Place(first.Name);
         await DelayAsync(100);
+    }
+
+    private async Task HalfChangeAsync()
+    {
+        if (_director.Serving is not { } leader)
+            return;
+        var others = leader.Configuration.Voters.Where(voter => voter.Node != leader.Candidate.Node).ToList();
+        if (_director.Replace(others[0]) is null || !await UntilAsync(() => leader.Configuration.IsJoint))
+            return;
+        others.ForEach(voter => _cluster.Cut(voter.Node));
+        Mend(others[0].Node, others[1].Node);
+        await DelayAsync(500 + _random.Next(100));
+        _director.Place(others[1].Node);
+        await DelayAsync(_random.Next(500));
+        _cluster.Network.Heal();
+        await DelayAsync(500);
     }
 
     private async Task OldVotersAsync()

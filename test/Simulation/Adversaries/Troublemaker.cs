@@ -22,8 +22,10 @@ internal sealed class Troublemaker
         if (!cluster.Profile.HasRegions)
             return;
         NextOfRegions();
-        for (var moves = 0; moves < 2; moves++)
-            _world.Schedule(Some(6000), owner: null, () => MoveHome(_random.Next(RegionLayout.Regions)));
+
+        // The first move begins early, because troubles let most changes of the catalog fail.
+        _world.Schedule(Some(200), owner: null, () => MoveHome(_random.Next(1, RegionLayout.Regions)));
+        _world.Schedule(Some(6000), owner: null, () => MoveHome(_random.Next(RegionLayout.Regions)));
     }
 
     private Director AnyDirector() =>

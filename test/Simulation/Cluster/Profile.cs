@@ -563,7 +563,7 @@ internal sealed record Profile
         {
             Scenario = scenario,
             Leaders = LeaderChoice.Director,
-            Nodes = scenario == Scenario.OldVoters ? 4 : 3,
+            Nodes = scenario is Scenario.OldVoters or Scenario.HalfChange ? 4 : 3,
             Clients = 4,
             Keys = 1 + random.Next(2),
             ReadShare = scenario == Scenario.Transfers ? 0.9 : 0.5,

@@ -77,4 +77,9 @@ internal enum Scenario
     /// Disks lose data again and again while leaders are cut off. That too needs a sound cluster first.
     /// </summary>
     LostData,
+
+    /// <summary>
+    /// The leader and a newcomer are cut off from the other voters just as the joint configuration is logged.
+    /// </summary>
+    HalfChange,
 }

@@ -13,9 +13,44 @@ internal sealed class QueryClient(SimulatedCluster cluster, ClientProcess proces
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    public void StartWriting() => Repeat(WriteAsync);
+    public void StartWriting() =>
+        Repeat(() => WriteAsync(process.Random.Next(QueriedKeys.Keys.Length), keys.Draw.Any(1, 1, 3, 12)));
 
-    public void StartAsking() => Repeat(AskAsync);
+    public void StartAsking() => Repeat(() => AskAsync(keys.DrawQuery(), process.AnyNode));
+
+    /// <summary>
+    /// Asks right after each of its writes, which span keys inside and outside the prefix of an index.
+    /// </summary>
+    public void AskAfterOwnWrites()
+    {
+        var isDone = false;
+        process.Start(async () =>
+        {
+            for (var round = 0; round < 4; round++)
+            {
+                var (query, node) = (
+                    keys.DrawQuery() with
+                    {
+                        Consistency = ReadConsistency.Linearizable,
+                    },
+                    process.AnyNode()
+                );
+
+                // The node must first have found the index quiet.
+                for (var asked = 0; asked < 2; asked++)
+                {
+                    await process.PauseUpToAsync(0.5);
+                    await AskAsync(query, () => node);
+                }
+
+                await WriteAsync(first: 0, count: 4);
+                await AskAsync(query, () => node);
+            }
+
+            isDone = true;
+        });
+        cluster.Expect(cluster.Until(() => isDone, SimulatedCluster.EndsWithin), "a lone client does not finish");
+    }
 
     private void Repeat(Func<Task> work) =>
         process.Start(async () =>
@@ -27,10 +62,10 @@ internal sealed class QueryClient(SimulatedCluster cluster, ClientProcess proces
             }
         });
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(int first, int count)
     {
-        var (first, kind) = (process.Random.Next(QueriedKeys.Keys.Length), process.Random.Next(8));
-        var written = QueriedKeys.Keys.Index().Skip(first).Take(keys.Draw.Any(1, 1, 3, 12)).ToList();
+        var kind = process.Random.Next(8);
+        var written = QueriedKeys.Keys.Index().Skip(first).Take(count).ToList();
         var request = new TransactRequest
         {
             Writes = written.ConvertAll(each => new TransactWrite(
@@ -58,14 +93,14 @@ internal sealed class QueryClient(SimulatedCluster cluster, ClientProcess proces
                 );
     }
 
-    private async Task AskAsync()
+    private async Task AskAsync(QueryRequest first, Func<string> nextNode)
     {
-        var asked = new AnsweredQuery(keys.DrawQuery(), [.. keys.Acknowledged], []);
+        var asked = new AnsweredQuery(first, [.. keys.Acknowledged], []);
         do
         {
             var query = asked.Query with { From = asked.Pages.LastOrDefault()?.Next };
             if (
-                await process.CallAsync(process.AnyNode(), "query", Timeout, node => ReadAsync(node, query))
+                await process.CallAsync(nextNode(), "query", Timeout, node => ReadAsync(node, query))
                 is not { Page.Failure: null } page
             )
                 return;

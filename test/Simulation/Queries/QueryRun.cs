@@ -79,6 +79,12 @@ internal static class QueryRun
             cluster.Catalog.KeyspaceRows.Count(row => SystemNames.HasEntries(row.Keyspace.Name)) == keys.Indexes.Length,
             "the keyspaces of entries are not those of the indexes"
         );
+
+        // With no other writer, such an intent is the only sign that an index is behind.
+        cluster.Network.HoldsUp = message =>
+            TimeSpan.FromMilliseconds(message.Content is RangeMessage { Content: Resolution[] } ? 100 : 0);
+        new QueryClient(cluster, new(cluster, "lone"), keys).AskAfterOwnWrites();
+        cluster.Network.HoldsUp = null;
         new QueryJudge(cluster, keys).Judge();
 
         var found = keys
