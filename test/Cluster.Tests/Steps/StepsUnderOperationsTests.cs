@@ -127,6 +127,17 @@ public sealed class StepsUnderOperationsTests : IAsyncDisposable
         await SendAsync(First, "PUT /v1/keyspaces/west", 201, """{"regions":{"home":"us","readers":["eu"]}}""");
         (_nodes.Bank.Keyspace, _prefix) = ("west", "us:");
         await HoldAsync();
+
+        // Readers are added after their keyspace exists, and the next wait covers only those that the catalog has.
+        await Cluster.UntilAsync(() =>
+            Task.FromResult(
+                SystemKeyspaces
+                    .OfRegion("us")
+                    .Select(keyspace => keyspace.Name)
+                    .Append("west")
+                    .All(name => ForcedFailoverTests.ViewOf(First).FindActive(name)?.Ranges[0].Readers is [_, ..])
+            )
+        );
         await ForcedFailoverTests.UntilReadersHaveAsync(
             Cluster,
             First,
