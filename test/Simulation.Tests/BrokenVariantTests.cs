@@ -49,7 +49,8 @@ public sealed class BrokenVariantTests
         var named = typeof(BrokenVariantTests)
             .GetMethod(nameof(An_error_is_noticed))!
             .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
-            .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
+            .Select(data => (string)((InlineDataAttribute)data).Data[0]!)
+            .Append(nameof(ReplicationFaults.TrustOldAnswers)); // needs the jobs, so ControlTests has it
         Assert.Equal(DeliberateErrors.NamesIn(typeof(ReplicationFaults)).Order(), named.Order());
     }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Failover;
+using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Core;
@@ -38,11 +39,17 @@ public sealed class ControlTests
     [InlineData(nameof(FailoverFaults.CutAboveIntent), 7, "up to its timestamp")]
     [InlineData(nameof(RoutingFaults.IgnoreFailover), 7, "what it has read of a lost write")]
     [InlineData(nameof(ControlFaults.ReplaceWithoutQuorum), 4, "reading all keys", "MislayReplicas")]
-    [InlineData(nameof(ControlFaults.TrustOldAnswers), 12, "deletes a voter", "MislayReplicas")]
+    [InlineData(nameof(ReplicationFaults.TrustOldAnswers), 12, "deletes a voter", "MislayReplicas")]
     [InlineData(nameof(ControlFaults.AwaitSilentNodes), 1, "the catalog does not serve", "StartInCut")]
     public void An_error_breaks_its_property(string error, int seed, string property, string? scenario = null)
     {
-        Type[] lists = [typeof(ControlFaults), typeof(FailoverFaults), typeof(RoutingFaults)];
+        Type[] lists =
+        [
+            typeof(ControlFaults),
+            typeof(FailoverFaults),
+            typeof(RoutingFaults),
+            typeof(ReplicationFaults),
+        ];
         var list = lists.Single(each => DeliberateErrors.NamesIn(each).Contains(error));
         using var made = DeliberateErrors.Make(list, error);
         SeedSearch.Notices(

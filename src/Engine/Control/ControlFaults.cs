@@ -30,8 +30,6 @@ internal static class ControlFaults
         DeleteBeforeCommit = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
-        // A leader changes the voters without a new answer from a quorum.
-        TrustOldAnswers = new(),
         // A node that looks for the catalog waits for the answers of all nodes.
         AwaitSilentNodes = new(),
         // Only the leader that began a split knows of it.

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Replicas;
 
@@ -159,7 +158,7 @@ internal sealed partial class ReplicatedLog
 
                 // Voters may have lost their disks during the copy. A joint configuration that cannot commit would
                 // need more replicas back than the old one.
-                if (!ControlFaults.TrustOldAnswers && !await ConfirmAsync())
+                if (!ReplicationFaults.TrustOldAnswers && !await ConfirmAsync())
                     return Failure.NotApplied(ErrorCode.Unavailable, "no quorum of the present voters answers");
                 if (await ProposeAsync(new RangeConfiguration(voters, old.Voters), timeout, enqueue) is { } failure)
                     return failure;

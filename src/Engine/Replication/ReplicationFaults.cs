@@ -14,6 +14,8 @@ internal static class ReplicationFaults
         NoRecheck = new(),
         // A joint configuration needs the majority of its incoming voters only.
         SingleMajority = new(),
+        // A leader changes the voters without a new answer from a quorum.
+        TrustOldAnswers = new(),
         // Records of older epochs count as committed by their copies.
         OldEpochCommit = new(),
         // A restarted replica promises at once.

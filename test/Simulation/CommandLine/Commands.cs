@@ -162,6 +162,7 @@ internal static class Commands
                     typeof(CoordinatorFaults),
                     typeof(LeaseFaults),
                     typeof(IndexFaults),
+                    typeof(ReplicationFaults),
                     typeof(StorageFaults),
                 ]
             : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]

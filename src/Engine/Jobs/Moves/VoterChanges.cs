@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
 using GrainDb.Engine.Topology;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -81,7 +82,7 @@ internal sealed class VoterChanges(
     /// </summary>
     private bool CanReplace(RangeLeader leader, ReplicaDescriptor lost) =>
         leader is { HasLease: true, Configuration.Voters: var voters }
-        && (leader.HasQuorumSinceLossOf(lost.Id) || ControlFaults.TrustOldAnswers)
+        && (leader.HasQuorumSinceLossOf(lost.Id) || ReplicationFaults.TrustOldAnswers)
         && voters.Except(leader.LostVoters).Count(voter => nodes.IsUp(voter.Node)) * 2 > voters.Length;
 
     private JobStep Finishing(RangeLeader leader, Func<RangeLeader, CancellationToken, Task> run) =>
