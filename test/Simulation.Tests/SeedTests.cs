@@ -133,7 +133,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_tiny_memory_breaks_a_promise()
     {
-        var seeds = Effort.Of(8, 80);
+        var seeds = Effort.Of(30, 80); // their successes vary widely
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -149,7 +149,7 @@ public sealed class SeedTests
         );
         Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
         Progress.Exceeds(seeds * 5, summary.RefusedForMemory, "writes were refused");
-        Progress.Exceeds(seeds * 17, summary.Succeeded + summary.Committed, "operations and transactions succeeded");
+        Progress.Exceeds(seeds * 20, summary.Succeeded + summary.Committed, "operations and transactions succeeded");
     }
 
     [Fact]
