@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
@@ -36,6 +34,7 @@ internal static class EngineServices
         services.Offer(node => node.Endpoint);
         services.Offer(node => node.Acceptors);
         services.Offer(node => node.Reads);
+        services.Offer(node => node.Mail);
         services.Offer(node => node.Replicas.Storage);
         services.Offer(node => node.Replicas.Memory);
         services.Offer(node => node.Replicas.Runs);
@@ -112,9 +111,9 @@ internal static class EngineServices
             Taps = provider.GetRequiredService<NodeTaps>(),
             Bounds = NodeBounds.Default,
             TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
+            Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             CoordinatorsOf = regions => ActivatorUtilities.CreateInstance<CoordinatorRoutes>(provider, regions),
-            Secrets = static () =>
-                BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+            Secrets = SecretNumbers.Next,
             OnTransactionAnswered = TransactionInstruments.Answered,
         };
 }

@@ -101,7 +101,7 @@ public static class GrainDbNode
         services.AddOrders();
         services.AddHttpSagaServices(node.SagaHttp);
         services.AddSingleton<ReplicaTransport>();
-        services.AddSingleton<ArrivingAppends>();
+        services.AddSingleton<EnvelopeCarrier>();
         services.TryAddSingleton(ReplicationOptions.Default);
         services.TryAddSingleton(ControlOptions.Default);
         services.AddPart<ClockWatch>();

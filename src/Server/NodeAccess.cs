@@ -80,13 +80,8 @@ internal sealed class NodeAccess(
     )
     {
         await EnterAsync(cancellationToken);
-        var result = await keys.ReadAsync(
-            keyspace,
-            key,
-            asOf,
-            ReadConsistency.Linearizable,
-            timeout,
-            cancellationToken
+        var result = await ApartAsync(
+            keys.ReadAsync(keyspace, key, asOf, ReadConsistency.Linearizable, timeout, cancellationToken)
         );
         return Require(About(result, keyspace, key));
     }
@@ -122,7 +117,7 @@ internal sealed class NodeAccess(
             async () =>
             {
                 await EnterAsync(cancellationToken);
-                return await call();
+                return await ApartAsync(call());
             },
             cancellationToken
         );
@@ -156,5 +151,17 @@ internal sealed class NodeAccess(
                     Failure.NotApplied(ErrorCode.Unavailable, $"the node is not ready: {reason}")
                 );
         }
+    }
+
+    /// <summary>
+    /// The thread that ends a call goes on to answer many others. The user's code may block, and must not get it.
+    /// </summary>
+    private static async ValueTask<T> ApartAsync<T>(ValueTask<T> call)
+    {
+        if (call.IsCompleted)
+            return await call;
+        var running = call.AsTask();
+        await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return await running.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
     }
 }

@@ -11,7 +11,7 @@ public sealed class BrokenWriteIdTests
     [Theory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
-    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 240)]
+    [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 226)]
     [InlineData(nameof(WriteIdFaults.CheckpointWithoutIds), 5)]
     [InlineData(nameof(WriteIdFaults.TrustRefusal), 5)]
     public void An_error_is_noticed(string error, int seed)

@@ -31,7 +31,7 @@ public sealed class LeaseTests
     [Theory]
     [InlineData(nameof(LeaseFaults.EndWithoutVersion), 5, "after its renewal")]
     [InlineData(nameof(LeaseFaults.DeleteWithoutVersion), 1, "is deleted, and")]
-    [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 1, "is forgotten")]
+    [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 6, "is forgotten")]
     [InlineData(nameof(LeaseFaults.ForgetEnded), 5, "outlives all holders")]
     [InlineData(nameof(LeaseFaults.PutUnchecked), 1, "has more than")]
     public void An_error_is_noticed(string error, int seed, string property)

@@ -30,7 +30,7 @@ public sealed class QueryTests
     [Theory]
     [InlineData(nameof(IndexFaults.NoDoing), 5, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]
-    [InlineData(nameof(IndexFaults.QuietPastIntent), 7, "misses an acknowledged write")]
+    [InlineData(nameof(IndexFaults.QuietPastIntent), 1, "misses an acknowledged write")]
     [InlineData(nameof(IndexFaults.NoWait), 1, "misses an acknowledged write")]
     public void An_error_is_noticed(string error, int seed, string property)
     {

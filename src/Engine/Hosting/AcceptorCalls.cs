@@ -1,8 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -13,7 +12,13 @@ namespace GrainDb.Engine.Hosting;
 /// Messages of leaders and candidates for this node's replicas. A replica that cannot answer truthfully gives no
 /// answer.
 /// </summary>
-internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog catalog, TimeProvider time)
+internal sealed class AcceptorCalls(
+    INodes nodes,
+    ReplicaHost host,
+    WriteTurns turns,
+    ICatalog catalog,
+    TimeProvider time
+)
 {
     /// <summary>
     /// How long one call with heartbeats waits for all busy replicas together. The leases of the others depend on this
@@ -21,14 +26,32 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
     /// </summary>
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromMilliseconds(20);
 
-    private static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
+    /// <summary>The same for appends.</summary>
+    private static readonly TimeSpan SharedTimeout = TimeSpan.FromMilliseconds(50);
+
+    public static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
     private static readonly AppendAnswer Busy = Unable with { Detail = "the replica is busy" };
 
-    /// <summary>Hands an append to its replica, which is opened for it.</summary>
-    public async ValueTask<AppendAnswer> AppendAsync(RangeId range, AppendRequest request)
+    private readonly FollowerWork _work = new(host, nodes.Scheduler);
+
+    /// <summary>
+    /// Hands an append to its replica, which is opened for it. The caller's thread may wait for the disk.
+    /// </summary>
+    public ValueTask<AppendAnswer> AppendAsync(RangeId range, AppendRequest request) =>
+        AppendAsync(range, request, mayBlock: true);
+
+    /// <summary>The same for one of many appends in a message. It never waits on the caller's thread.</summary>
+    public ValueTask<AppendAnswer> QueueAsync(RangeId range, AppendRequest request) =>
+        AppendAsync(range, request, mayBlock: false);
+
+    /// <summary>Answers the shared call of a node of 0.3.0.</summary>
+    /// <returns>Null for each replica that is slow, or has failed. The caller then asks it alone.</returns>
+    public async Task<AppendAnswer?[]> AppendAllAsync(RangeHeartbeat[] appends)
     {
-        var (acceptor, isLost) = await host.FindAsync(range, request.Replica, byLeader: true);
-        return Append(acceptor, isLost, range, there => there.Append(request))!;
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(appends.Length, RangeHeartbeat.MaxPerCall, nameof(appends));
+        var running = Array.ConvertAll(appends, each => QueueAsync(each.Range, each.Append).AsTask());
+        await Task.WhenAll(running).OrDefaultAsync(SharedTimeout, time, CancellationToken.None);
+        return Array.ConvertAll(running, each => each.IsCompletedSuccessfully ? each.Result : null);
     }
 
     public async Task<PromiseAnswer> PromiseAsync(RangeId range, PromiseRequest request)
@@ -36,12 +59,8 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
         var (acceptor, isLost) = await host.FindAsync(range, request.Replica, byLeader: false);
         return acceptor is null
             ? new PromiseAnswer { Outcome = isLost ? PromiseOutcome.UnknownReplica : PromiseOutcome.Recovering }
-            : Guarded(
-                range,
-                acceptor,
-                () => acceptor.Promise(request),
-                () => new PromiseAnswer { Outcome = PromiseOutcome.Recovering }
-            );
+            : _work.Guarded(acceptor, request, static (there, asked) => there.Promise(asked))
+                ?? new PromiseAnswer { Outcome = PromiseOutcome.Recovering };
     }
 
     public async Task<FetchAnswer> FetchAsync(RangeId range, FetchRequest request)
@@ -49,7 +68,8 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
         var (acceptor, _) = await host.FindAsync(range, request.Replica, byLeader: false);
         return acceptor is null
             ? new FetchAnswer { IsServed = false }
-            : Guarded(range, acceptor, () => acceptor.Fetch(request), () => new FetchAnswer { IsServed = false });
+            : _work.Guarded(acceptor, request, static (there, asked) => there.Fetch(asked))
+                ?? new FetchAnswer { IsServed = false };
     }
 
     public async Task<SnapshotAnswer> ReceiveSnapshotAsync(RangeId range, SnapshotChunk chunk)
@@ -64,12 +84,8 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
         var (acceptor, isLost) = await host.FindAsync(range, chunk.Replica, byLeader: true);
         return acceptor is null
             ? new SnapshotAnswer(isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable, 0, Epoch.Zero)
-            : Guarded(
-                range,
-                acceptor,
-                () => acceptor.ReceiveSnapshot(chunk),
-                () => new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero)
-            );
+            : _work.Guarded(acceptor, chunk, static (there, sent) => there.ReceiveSnapshot(sent))
+                ?? new SnapshotAnswer(AppendOutcome.Unable, 0, Epoch.Zero);
     }
 
     public async Task ReleaseAsync(RangeId range, ReleaseNotice notice)
@@ -91,40 +107,16 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
         var answers = Array.ConvertAll(heartbeats, heartbeat => Heartbeat(heartbeat, TimeSpan.Zero));
         var budget = new TimeBudget(time, BusyTimeout);
         for (var i = 0; i < answers.Length; i++)
-            answers[i] ??= Heartbeat(heartbeats[i], budget.Left) ?? Busy;
-        return answers!;
+        {
+            if (ReferenceEquals(answers[i], Busy))
+                answers[i] = Heartbeat(heartbeats[i], budget.Left);
+        }
+
+        return answers;
     }
 
-    /// <summary>
-    /// Calls a replica. It breaks when its disk fails, memory runs out, or records contradict what is committed.
-    /// </summary>
-    private T Guarded<T>(RangeId range, ReplicaAcceptor acceptor, Func<T> work, Func<T> otherwise)
-    {
-        try
-        {
-            return work();
-        }
-        catch (Exception exception) when (OutOfMemory.IsCause(exception))
-        {
-            acceptor.Replica.DropState();
-            host.MarkBroken(range, acceptor, OutOfMemory.Reason, mayReopen: true);
-            return otherwise();
-        }
-        catch (Exception exception)
-            when (exception is WalBrokenException or WalCorruptionException or InvalidDataException)
-        {
-            host.MarkBroken(range, acceptor, exception.Message, mayReopen: exception is not InvalidDataException);
-            return otherwise();
-        }
-        catch (Exception exception)
-            when (exception is ObjectDisposedException or IOException or LogTruncatedException or LogReplacedException)
-        {
-            return otherwise(); // it was just closed, or cannot write now; the next call opens it again
-        }
-    }
-
-    /// <returns>Null when the replica stays busy for longer than <paramref name="timeout"/>.</returns>
-    private AppendAnswer? Heartbeat(RangeHeartbeat heartbeat, TimeSpan timeout)
+    /// <returns><see cref="Busy"/> if the replica is that for longer than <paramref name="timeout"/>.</returns>
+    private AppendAnswer Heartbeat(RangeHeartbeat heartbeat, TimeSpan timeout)
     {
         var finding = host.FindAsync(heartbeat.Range, heartbeat.Append.Replica, byLeader: true);
         if (!finding.IsCompletedSuccessfully)
@@ -134,45 +126,48 @@ internal sealed class AcceptorCalls(INodes nodes, ReplicaHost host, ICatalog cat
         }
 
         var (acceptor, isLost) = finding.Result;
-        return Append(acceptor, isLost, heartbeat.Range, there => there.TryAppend(heartbeat.Append, timeout));
-    }
-
-    private AppendAnswer? Append(
-        ReplicaAcceptor? acceptor,
-        bool isLost,
-        RangeId range,
-        Func<ReplicaAcceptor, AppendAnswer?> append
-    )
-    {
         if (acceptor is null)
-            return new AppendAnswer { Outcome = isLost ? AppendOutcome.UnknownReplica : AppendOutcome.Unable };
-        var answer = Guarded(range, acceptor, () => append(acceptor), () => Unable);
-        if (answer is not null && acceptor.Applier.HasUnapplied)
-            ApplyAsync(range, acceptor).Abandon();
-        return answer;
+            return Missing(isLost);
+        var answer = _work.Guarded(acceptor, (heartbeat.Append, timeout), static (there, beat) =>
+            there.TryAppend(beat.Append, beat.timeout) ?? Busy
+        );
+        if (answer is not null && !ReferenceEquals(answer, Busy))
+            _work.ApplyLater(acceptor);
+        return answer ?? Unable;
     }
 
-    /// <summary>Applies what is committed, after the answer was sent.</summary>
-    private async Task ApplyAsync(RangeId range, ReplicaAcceptor acceptor)
+    private static AppendAnswer Missing(bool isLost) =>
+        isLost ? new() { Outcome = AppendOutcome.UnknownReplica } : Unable;
+
+    /// <summary>
+    /// The appends of one replica keep their order, and block no further thread while its disk stalls.
+    /// </summary>
+    private async ValueTask<AppendAnswer> AppendAsync(RangeId range, AppendRequest request, bool mayBlock)
     {
-        await Task.Yield();
+        var (acceptor, isLost) = await host.FindAsync(range, request.Replica, byLeader: true);
+        if (acceptor is null || host.FindSlot(range) is not { } slot)
+            return Missing(isLost);
+        var append = new ArrivedAppend(acceptor, request, _work);
         try
         {
-            Guarded<object?>(
-                range,
-                acceptor,
-                () =>
-                {
-                    acceptor.ApplyCommitted();
-                    return null;
-                },
-                () => null
-            );
+            if (Interlocked.Exchange(ref slot.LastAppend, append.Task) is { IsCompleted: false } before)
+            {
+                await before.Quietly();
+                mayBlock = false; // this may be the thread of a turn
+            }
+
+            if (!mayBlock)
+                turns.Join(append);
+            else if (acceptor.Replica.Log.Turns?.Takes(request.Records.Length) == true)
+                turns.JoinOrRun(append);
+            else
+                append.WriteAlone();
         }
-        catch (Exception exception)
+        catch (OutOfMemoryException)
         {
-            // It would go on to acknowledge records that it never applies.
-            host.MarkBroken(range, acceptor, $"applying failed: {exception}", mayReopen: false);
+            append.TrySetResult(Unable); // the next append waits for this one
         }
+
+        return await append.Task;
     }
 }

@@ -3,6 +3,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
@@ -35,11 +36,22 @@ internal sealed class EventualHost(
     private readonly Lock _largeLoad = new();
 
     /// <summary>The partitions whose replicas could not be opened, because their files are damaged or gone.</summary>
-    public IEnumerable<RangeId> Unreadable => Slots.Where(slot => slot.Life.IsLost).Select(slot => slot.Range);
+    public IEnumerable<RangeId> Unreadable =>
+        Slots
+            .Where(slot => slot.Life.IsLost)
+            .Select(slot => slot.Range)
+            .Union(Storage.Replicas.Where(each => each.Value.HasForgotten).Select(each => new RangeId(each.Key)));
 
     public override ReplicaReport Report(RangeId range, Guid replica)
     {
         var report = base.Report(range, replica);
+        if (report.State == ReplicaState.Idle && Storage.FindReplica(range) is { HasForgotten: true })
+            return report with
+            {
+                State = ReplicaState.Broken,
+                Detail = NodeStorage.LostWithJournal,
+                IsDamagedPartition = true,
+            };
         return FindSlot(range) is { Life.IsLost: true } slot
             ? report with
             {
@@ -86,6 +98,21 @@ internal sealed class EventualHost(
     {
         var now = Time.GetUtcNow();
         return Open.Select(slot => now - (slot.LastAgreement ?? slot.FirstOpened ?? now)).DefaultIfEmpty().Max();
+    }
+
+    /// <summary>Merges the states of another replica into this node's.</summary>
+    public ValueTask<MergeAnswer> MergeAsync(RangeId partition, MergeRequest request)
+    {
+        var finding = FindAsync(partition, request.Replica);
+        return finding is { IsCompletedSuccessfully: true, Result: { } open }
+            ? new(open.MergeAsync(request))
+            : LaterAsync();
+
+        async ValueTask<MergeAnswer> LaterAsync() =>
+            await finding is { } replica ? await replica.MergeAsync(request)
+            : LacksRoom(partition)
+                ? new(EventualOutcome.Unable, "its node has no memory to load it") { Memory = MemoryLevel.Exhausted }
+            : new(EventualOutcome.UnknownReplica, "");
     }
 
     protected override EventualSlot NewSlot(RangeId range) =>

@@ -92,6 +92,10 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     public Task SetAsideAsync(RangeId range, Guid replica) =>
         RemoveAsync(range, () => Storage.TrySetAside(range, replica));
 
+    /// <summary>Has an eventual replica that was lost with the journal opened as it is.</summary>
+    public Task AcceptLossAsync(RangeId range, Guid replica) =>
+        RemoveAsync(range, () => Storage.TryAcceptLoss(range, replica));
+
     public Task ForgetRangeAsync(RangeId range)
     {
         SlotOf(range).Life.Retire();

@@ -37,6 +37,9 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// </summary>
     public long ColdStartSince;
 
+    /// <summary>The answer to the append that arrived last. Interlocked.</summary>
+    public Task? LastAppend;
+
     public RangeReplica? Replica => Acceptor?.Replica;
 
     public override ILoggedReplica? Logged => Replica;

@@ -199,10 +199,7 @@ internal sealed class OneRangeTransaction(
             return result;
         if (request.Reads.Count == 0 && request.Writes.All(write => write.Increment is null))
             return result with { Increments = new long?[request.Writes.Count] };
-        var detail = $"the transaction is committed at {result.CommitTimestamp}; what it read was lost on the way";
-        return TransactResult.Failed(
-            new(ErrorCode.OutcomeUnknown, Outcome.Applied, detail) { Transaction = result.Transaction }
-        );
+        return RepeatedAnswers.Lost(result.Transaction, result.CommitTimestamp);
     }
 
     /// <summary>The failure of a result, with the user's keys in place of routing keys.</summary>

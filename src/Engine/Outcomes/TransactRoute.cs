@@ -18,7 +18,7 @@ internal static class TransactRoute
             return null;
         KeyspaceMap? map = null;
         RangeDescriptor? range = null;
-        foreach (var (keyspace, key) in Keys(request))
+        for (var i = 0; KeyAt(request, i) is var (keyspace, key); i++)
         {
             map ??= snapshot.FindActive(keyspace);
             if (map is null || map.Keyspace.Name != keyspace || map.Keyspace.Family != KeyspaceFamily.Strong)
@@ -40,9 +40,16 @@ internal static class TransactRoute
             : null;
     }
 
-    /// <summary>The keyspaces that it touches.</summary>
-    public static IEnumerable<string> Keyspaces(TransactRequest request) =>
-        Keys(request).Select(key => key.Keyspace).Distinct(StringComparer.Ordinal);
+    /// <summary>The keyspaces that it touches, some perhaps more than once.</summary>
+    public static IEnumerable<string> Keyspaces(TransactRequest request)
+    {
+        string? last = null;
+        for (var i = 0; KeyAt(request, i) is var (keyspace, _); i++)
+        {
+            if (keyspace != last)
+                yield return last = keyspace;
+        }
+    }
 
     /// <summary>The request in routing keys.</summary>
     public static TransactRequest ToRange(TransactRequest request, KeyspaceMap map) =>
@@ -68,11 +75,16 @@ internal static class TransactRoute
             ],
         };
 
-    private static IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> Keys(TransactRequest request) =>
-        request
-            .Checks.Select(check => (check.Keyspace, check.Key))
-            .Concat(request.Reads.Select(read => (read.Keyspace, read.Start)))
-            .Concat(request.Writes.Select(write => (write.Keyspace, write.Write.Key)));
+    /// <summary>Counts through the checks, the reads and the writes; null after the last.</summary>
+    private static (string Keyspace, ReadOnlyMemory<byte> Key)? KeyAt(TransactRequest request, int index)
+    {
+        var (checks, reads, writes) = (request.Checks, request.Reads, request.Writes);
+        var (read, write) = (index - checks.Count, index - checks.Count - reads.Count);
+        return read < 0 ? (checks[index].Keyspace, checks[index].Key)
+            : write < 0 ? (reads[read].Keyspace, reads[read].Start)
+            : write < writes.Count ? (writes[write].Keyspace, writes[write].Write.Key)
+            : null;
+    }
 
     private static bool EndsIn(RangeDescriptor range, TransactRead read) =>
         range.End is null || (read.End is { } end && end.Span.SequenceCompareTo(range.End) <= 0);

@@ -78,7 +78,14 @@ internal sealed class TransactionRanges(
             found =>
                 router
                     .Leader(range)
-                    .CommitAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+                    .CommitAsync(
+                        request.Work.Generation == found.Generation
+                            ? request
+                            : request with
+                            {
+                                Work = request.Work with { Generation = found.Generation },
+                            }
+                    ),
             RequestKind.Step,
             timeout,
             CancellationToken.None,
@@ -92,7 +99,14 @@ internal sealed class TransactionRanges(
             found =>
                 router
                     .Leader(range)
-                    .PrepareAsync(request with { Work = request.Work with { Generation = found.Generation } }),
+                    .PrepareAsync(
+                        request.Work.Generation == found.Generation
+                            ? request
+                            : request with
+                            {
+                                Work = request.Work with { Generation = found.Generation },
+                            }
+                    ),
             RequestKind.Step,
             timeout,
             CancellationToken.None,

@@ -21,6 +21,9 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
 
     public Timestamp At => at;
 
+    /// <summary>Among the single keys that were found; zero if none expires.</summary>
+    public Timestamp EarliestExpiry { get; private set; }
+
     /// <summary>Whether an answer depended on a proposal.</summary>
     public bool HasSeenProposals { get; private set; }
 
@@ -29,6 +32,14 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
 
     /// <summary>Returns the visible version of a key; null if there is none.</summary>
     public ScanItem? Find(ReadOnlyMemory<byte> key, bool withValue = true)
+    {
+        var found = FindVisible(key, withValue);
+        if (found is { ExpiresAt: { IsZero: false } expiry } && (EarliestExpiry.IsZero || expiry < EarliestExpiry))
+            EarliestExpiry = expiry;
+        return found;
+    }
+
+    private ScanItem? FindVisible(ReadOnlyMemory<byte> key, bool withValue)
     {
         if (overlay.TryGet(key, out var proposed))
         {

@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Ranges;
 
 /// <summary>
-/// Evaluates a one-request transaction that needs only this range. Changes nothing. The caller holds the replica's
+/// Evaluates a one-request transaction, or this range's part of one. Changes nothing. The caller holds the replica's
 /// gate.
 /// </summary>
 internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePartitioning partitioning)
@@ -178,6 +178,41 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
                 )
                 .Select(write => LayerQuery.Newest(write.Write.Key, withValue: write.Increment is not null)),
         ];
+
+    /// <summary>Evaluates this range's part of a transaction over several.</summary>
+    /// <param name="work">Has the part. It gets the writes with their values.</param>
+    /// <param name="state">The state that the part finds.</param>
+    /// <param name="others">See <see cref="RangeCommit.Found"/>.</param>
+    /// <returns>The part's results; null if the answer needs a snapshot.</returns>
+    public TransactResult? EvaluatePart(ref TransactionWork work, NewestState state, TransactResult? others)
+    {
+        var (part, stamp) = (work.Part!, work.Idempotency);
+        if (
+            Read(new(part.Request, work.Transaction, work.Deadline, work.Generation), state, out var read) is not null
+            || !read.Committed
+            || read.Reads.Sum(static each => each.Item is { } item ? (long)item.Key.Length + item.Value.Length : 0)
+                > part.MaxReadBytes
+            || MakeWrites(part.Request, state, out var writes, out var increments) is not null
+        )
+            return null;
+        var found = new TransactResult
+        {
+            Reads = read.Reads,
+            Increments = increments,
+            Existed = FindExisted(part.Request, state),
+        };
+        if (stamp is not null)
+        {
+            var whole = new Findings(others!);
+            whole.Add(part, found);
+            if (!TransactAnswer.TryEncode(whole.Result, part.Request.StoresDetails, out var answer))
+                return null;
+            stamp = stamp with { Answer = answer };
+        }
+
+        work = work with { Writes = writes, Idempotency = stamp };
+        return found;
+    }
 
     private static bool NeedsValue(TransactCheck check) =>
         check.Kind is not (CheckKind.VersionEquals or CheckKind.Exists or CheckKind.NotExists);

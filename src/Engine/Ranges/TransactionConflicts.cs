@@ -81,7 +81,9 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     ) => Obstacles(written, read, intervals).Select(obstacle => obstacle.Holder).FirstOrDefault();
 
     public PreparedTransaction? FindHolder(TransactionWork work) =>
-        HasPrepared ? FindHolder(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals) : null;
+        replica.Transactions.Prepared.MayObstruct(work) || proposals.Ahead.Prepared.MayObstruct(work)
+            ? FindHolder(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals)
+            : null;
 
     /// <summary>
     /// Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins;
@@ -114,11 +116,14 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     /// </summary>
     public static Failure? FindExpired(TransactionWork work, Timestamp at)
     {
-        var expired = work
-            .Writes.Where(write => !write.ExpiresAt.IsZero && write.ExpiresAt <= at)
-            .Select(write => write.Key)
-            .ToList();
-        return expired.Count > 0 ? Changed(expired) : null;
+        List<ReadOnlyMemory<byte>>? expired = null;
+        foreach (var write in work.Writes)
+        {
+            if (!write.ExpiresAt.IsZero && write.ExpiresAt <= at)
+                (expired ??= []).Add(write.Key);
+        }
+
+        return expired is null ? null : Changed(expired);
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -30,6 +31,8 @@ internal sealed class TransactionParticipant(
     IdempotencyRoom room
 )
 {
+    private static readonly PrepareResult NotEvaluated = new();
+
     private readonly RangeReplica _replica = leadership.Replica;
     private readonly TransactionsAhead _ahead = proposals.Ahead;
     private readonly TransactionConflicts _conflicts = new(leadership.Replica, proposals);
@@ -62,10 +65,7 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(
-            timeout => Prepare(request, rule, timeout),
-            () => TransactionConflicts.Queries(request.Work)
-        );
+        return leadership.RunAsync(timeout => Prepare(request, rule, timeout), () => QueriesOf(request.Work));
     }
 
     /// <summary>See <see cref="IKeyRange.CommitAsync"/>.</summary>
@@ -80,10 +80,7 @@ internal sealed class TransactionParticipant(
         }
 
         var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
-        return leadership.RunAsync(
-            timeout => Commit(request, rule, timeout),
-            () => TransactionConflicts.Queries(request.Work)
-        );
+        return leadership.RunAsync(timeout => Commit(request, rule, timeout), () => QueriesOf(request.Work));
     }
 
     /// <summary>
@@ -173,6 +170,18 @@ internal sealed class TransactionParticipant(
         return new(proposal.Task);
     }
 
+    private IEnumerable<LayerQuery> QueriesOf(TransactionWork work) =>
+        TransactionConflicts
+            .Queries(work)
+            .Concat(work.Part is { } part ? _evaluation.Queries(part.Request, _replica.Clock.Last) : []);
+
+    /// <summary>
+    /// A part that is evaluated here has no snapshot to defend. But if the range may have forgotten its commit, only
+    /// its own versions keep a repeated request from committing twice.
+    /// </summary>
+    private Failure? FindChanged(TransactionWork work) =>
+        work.Part is null || State.Commits.MayHaveForgotten(work.Transaction) ? _conflicts.FindChanged(work) : null;
+
     private static ReadOnlyMemory<byte> KeyOf(TransactionWork work) =>
         work.Writes is [var write, ..] ? write.Key
         : work.ReadKeys is [var read, ..] ? read
@@ -180,7 +189,7 @@ internal sealed class TransactionParticipant(
 
     private Attempted<PrepareResult> Prepare(RangePrepare request, WaitDie rule, long timeout)
     {
-        var work = request.Work;
+        var (work, evaluated) = (request.Work, NotEvaluated);
         if (_ahead.FindPrepare(work.Transaction) is { } pending)
             return Prepared(new(proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })));
         if (State.Prepared.Find(work.Transaction) is { } prepared)
@@ -210,9 +219,17 @@ internal sealed class TransactionParticipant(
             return stamp.To(record => new PrepareResult { Repeated = record });
         if (_conflicts.FindHolder(work) is not null)
             return rule.Meet<PrepareResult>(timeout);
-        if ((AdvanceToSnapshot(work) ?? _conflicts.FindChanged(work)) is { } refused)
+        if ((AdvanceToSnapshot(work) ?? FindChanged(work)) is { } refused)
             return PrepareResult.Failed(refused);
         var at = _replica.Clock.Now();
+        if (work.Part is not null)
+        {
+            var state = new NewestState(_replica.Store, proposals.Overlay, at);
+            if (_evaluation.EvaluatePart(ref work, state, others: null) is not { } found)
+                return PrepareResult.Failed(Findings.NeedsSnapshot);
+            evaluated = new() { Found = found, ExpiresAt = state.EarliestExpiry };
+        }
+
         if ((CheckDeadline(work.Deadline, at) ?? TransactionConflicts.FindExpired(work, at)) is { } late)
             return PrepareResult.Failed(late);
         if (FindMismatch(work.Writes, at) is var (mismatch, isProposed))
@@ -248,7 +265,7 @@ internal sealed class TransactionParticipant(
             Attempted<PrepareResult>.Once(
                 logged,
                 failure => PrepareResult.Failed(WithTransaction(failure, work.Transaction)),
-                result => new PrepareResult { PrepareTimestamp = result.Version }
+                result => evaluated with { PrepareTimestamp = result.Version }
             );
     }
 
@@ -260,6 +277,7 @@ internal sealed class TransactionParticipant(
     {
         var work = request.Work;
         var holdsElsewhere = request.Others.Length > 0;
+        TransactResult? found = null;
         if (decisions.TryFindDecided(work.Transaction, out var decided))
             return Committed(new(decided));
         if (decisions.CheckNotForgotten(work.Transaction) is { } forgotten)
@@ -292,13 +310,19 @@ internal sealed class TransactionParticipant(
 
         if ((AdvanceToSnapshot(work) ?? (holdsElsewhere ? CheckCanDecide(request) : null)) is { } below)
             return RangeCommitResult.Failed(below);
-        if (_conflicts.FindChanged(work) is { } changed)
+        if (FindChanged(work) is { } changed)
             return _conflicts.FindOwn(work) is { } own
                 ? new RangeCommitResult { CommitTimestamp = own }
                 : RangeCommitResult.Failed(changed);
         var at = _replica.Clock.Now();
         if (CheckDeadline(work.Deadline, at) is { } late)
             return Committed(TooLate(work, late));
+        if (
+            work.Part is not null
+            && (found = _evaluation.EvaluatePart(ref work, new(_replica.Store, proposals.Overlay, at), request.Found))
+                is null
+        )
+            return RangeCommitResult.Failed(Findings.NeedsSnapshot);
         if (TransactionConflicts.FindExpired(work, at) is { } expired)
             return RangeCommitResult.Failed(expired);
         if (!request.Before.IsZero && at >= request.Before)
@@ -306,7 +330,7 @@ internal sealed class TransactionParticipant(
             return RangeCommitResult.Failed(
                 TransactionConflicts.Refuse(
                     ConflictReason.Changed,
-                    "a key in another range has expired, and this transaction changes only a part of it",
+                    "a key in another range has expired, and this transaction depends on its value",
                     []
                 )
             );
@@ -331,7 +355,7 @@ internal sealed class TransactionParticipant(
             Attempted<RangeCommitResult>.Once(
                 logged,
                 failure => RangeCommitResult.Failed(WithTransaction(failure, work.Transaction)),
-                done => new RangeCommitResult { CommitTimestamp = done.Version }
+                done => new RangeCommitResult { CommitTimestamp = done.Version, Found = found }
             );
     }
 

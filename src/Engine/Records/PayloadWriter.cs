@@ -12,12 +12,28 @@ namespace GrainDb.Engine.Records;
 /// </summary>
 internal readonly struct PayloadWriter(ArrayBufferWriter<byte> output)
 {
+    private const int KeptBytes = 32 << 10;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _ofThread;
+
     public PayloadWriter()
         : this(new ArrayBufferWriter<byte>()) { }
 
     public int Length => output.WrittenCount;
 
     public ReadOnlySpan<byte> Written => output.WrittenSpan;
+
+    /// <summary>
+    /// An empty writer for about so many bytes. They are valid only until this thread asks for the next one.
+    /// </summary>
+    public static PayloadWriter OfThread(long bytes)
+    {
+        if (bytes > KeptBytes)
+            return new();
+        (_ofThread ??= new()).ResetWrittenCount();
+        return new(_ofThread);
+    }
 
     public byte[] ToArray() => output.WrittenSpan.ToArray();
 

@@ -44,23 +44,12 @@ internal static class LogWindow
         return (prev, last);
     }
 
-    /// <summary>The records one by one; they were checked.</summary>
-    public static IEnumerable<WalRecord> Enumerate(ReadOnlyMemory<byte> records)
-    {
-        for (var rest = records; !rest.IsEmpty; )
-        {
-            var record = WalRecordCodec.DecodeChecked(rest, out var size);
-            rest = rest[size..];
-            yield return record;
-        }
-    }
-
     /// <summary>The configurations that checked records bring.</summary>
     public static IEnumerable<(Lsn Lsn, RangeConfiguration Configuration)> Configurations(ReadOnlyMemory<byte> records)
     {
         for (var rest = records; !rest.IsEmpty; rest = rest[SizeOf(rest)..])
         {
-            if (WalRecordCodec.TypeOf(rest.Span) is not (RangeRecordType.LeaderStart or RangeRecordType.Configuration))
+            if (!MayConfigure(rest))
                 continue;
             var record = WalRecordCodec.DecodeChecked(rest, out _);
             if (RangeReplica.ConfigurationOf(record.Type, record.Payload.Span) is { } configuration)
@@ -80,4 +69,15 @@ internal static class LogWindow
         log.ReadEncoded(from, maxBytes, buffer, out _);
         return buffer.WrittenMemory;
     }
+
+    /// <summary>Whether a checked record may bring a configuration.</summary>
+    public static bool HasConfiguration(ReadOnlyMemory<byte> records)
+    {
+        while (!records.IsEmpty && !MayConfigure(records))
+            records = records[SizeOf(records)..];
+        return !records.IsEmpty;
+    }
+
+    private static bool MayConfigure(ReadOnlyMemory<byte> record) =>
+        WalRecordCodec.TypeOf(record.Span) is RangeRecordType.LeaderStart or RangeRecordType.Configuration;
 }

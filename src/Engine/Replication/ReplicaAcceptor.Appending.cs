@@ -81,9 +81,14 @@ public sealed partial class ReplicaAcceptor
         ObjectDisposedException.ThrowIf(_disposed, this);
         if (Follow(request.Replica, request.Epoch, request.Leader, request.Clock, out deposed) is { } refusal)
             return Answer(refusal);
+        GrantLease(request);
+        return AppendToOwnFile(request);
+    }
+
+    private void GrantLease(AppendRequest request)
+    {
         _leases.Grant(request.Leader, request.LeaseTimestamp, _options.LeaseDuration);
         (ExpectsLeader, Transferee) = (true, "");
-        return AppendInTurn(request);
     }
 
     /// <summary>Makes a batch of the candidate or leader on this node durable.</summary>
@@ -177,7 +182,9 @@ public sealed partial class ReplicaAcceptor
     }
 
     private bool StandsBy(Epoch epoch, Candidate candidate) =>
-        Replica.Promise.PromisedEpoch == epoch && Promised == candidate;
+        Replica.Promise is var promise
+        && (promise.PromisedEpoch, promise.PromisedNonce, promise.PromisedNode)
+            == (epoch, candidate.Nonce, candidate.Node);
 
     /// <summary>Accepts the sender as the leader of its epoch; otherwise says why not.</summary>
     private AppendOutcome? Follow(Guid replica, Epoch epoch, Candidate leader, Timestamp clock, out IContender? deposed)
@@ -200,7 +207,7 @@ public sealed partial class ReplicaAcceptor
         return null;
     }
 
-    private AppendAnswer AppendInTurn(AppendRequest request)
+    private AppendAnswer AppendToOwnFile(AppendRequest request)
     {
         var log = Replica.Log;
         if (Replica.BrokenReason is { } broken)
@@ -231,6 +238,13 @@ public sealed partial class ReplicaAcceptor
             throw;
         }
 
+        return Acknowledge(request, verified);
+    }
+
+    /// <summary>Answers an append, up to whose end the log is durable and equals the leader's.</summary>
+    private AppendAnswer Acknowledge(AppendRequest request, Lsn verified)
+    {
+        var log = Replica.Log;
         var bound = ReplicationFaults.CommitUnverified ? log.LastLsn : verified;
         Applier.Commit(request.CommitLsn < bound ? request.CommitLsn : bound, verified, request.Closed);
         var full = FullReason();

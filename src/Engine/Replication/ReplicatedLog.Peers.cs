@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
@@ -66,14 +67,16 @@ internal sealed partial class ReplicatedLog
                 }
                 else
                 {
-                    _schedule(() => SendFromLog(peer));
+                    ScheduleFromLog(peer);
                 }
             }
         }
 
-        foreach (var (peer, request, sending) in ready ?? [])
+        foreach (var (peer, request, sending) in CollectionsMarshal.AsSpan(ready))
             _ = SendAsync(peer, request, sending);
     }
+
+    private void ScheduleFromLog(Peer peer) => _schedule(() => SendFromLog(peer));
 
     private bool IsDue(Peer peer, long now) =>
         !(peer.IsTakingSnapshot && ReplicationFaults.BreakOffTransfers)
@@ -163,8 +166,19 @@ internal sealed partial class ReplicatedLog
     private void TrimWindow()
     {
         var maxBytes = _acceptor.Replica.Options.Memory.Shrink(_options.MaxWindowBytes);
-        while (_window.Count > 1 && (_window.Bytes > maxBytes || _peers.Values.All(NeedsNoOldestBatch)))
+        while (_window.Count > 1 && (_window.Bytes > maxBytes || !IsOldestBatchNeeded()))
             _window.RemoveOldest();
+    }
+
+    private bool IsOldestBatchNeeded()
+    {
+        foreach (var peer in _peers.Values)
+        {
+            if (!NeedsNoOldestBatch(peer))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>

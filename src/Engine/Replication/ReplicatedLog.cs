@@ -18,7 +18,7 @@ namespace GrainDb.Engine.Replication;
 /// append before the first was answered or given up, except in a pipeline. After <c>ended</c> nothing is sent any more;
 /// what had been sent has an unknown outcome.
 /// </para>
-/// Peers, pipelining, readers, leases and membership stand in the other parts of this class.
+/// Flushing, peers, pipelining, readers, leases and membership stand in the other parts of this class.
 /// </summary>
 // Its buffers are managed memory, and a flush may still be reading one when leadership is over.
 #pragma warning disable CA1001
@@ -33,6 +33,7 @@ internal sealed partial class ReplicatedLog
     private readonly Action<Action> _schedule;
     private readonly IReplicatedLogObserver _observer;
     private readonly Action _flush;
+    private readonly Func<Guid, ulong> _matchOf;
     private readonly BatchRest _rest;
     private readonly ITimer _restTimer;
     private readonly Lsn _start;
@@ -77,7 +78,7 @@ internal sealed partial class ReplicatedLog
         _time = time;
         _schedule = work => schedule(() => Guarded(work));
         _observer = observer;
-        _flush = Flush;
+        (_flush, _matchOf) = (WriteAlone, MatchOf);
         _rest = new BatchRest(_options.LongestBatchRest, time);
         _restTimer = time.CreateTimer(
             onRested => Guarded((Action)onRested!),
@@ -160,7 +161,7 @@ internal sealed partial class ReplicatedLog
         }
 
         if (start)
-            _schedule(_flush);
+            StartFlush();
         return true;
     }
 
@@ -184,7 +185,7 @@ internal sealed partial class ReplicatedLog
             return false;
         }
 
-        (_busy, _resting) = (true, false);
+        MarkBusy();
         return true;
     }
 
@@ -194,10 +195,10 @@ internal sealed partial class ReplicatedLog
         {
             if (!_resting || _ended is not null)
                 return;
-            (_busy, _resting) = (true, false);
+            MarkBusy();
         }
 
-        _schedule(_flush);
+        StartFlush();
     }
 
     /// <summary>Ends leadership; the first reason stands. What was sent has an unknown outcome now.</summary>
@@ -253,87 +254,6 @@ internal sealed partial class ReplicatedLog
         return records < _bounds.MaxPendingRecords && bytes <= _bounds.MaxPendingBytes;
     }
 
-    /// <summary>Sends the formed batch, followers first, and makes it durable here. Blocks for the disk.</summary>
-    private void Flush()
-    {
-        WalBatch batch;
-        lock (_gate)
-        {
-            if (_ended is not null)
-                return;
-            (_flushing, _forming) = (batch = _forming, _flushing);
-            _rest.Left();
-            _flushingSince = _formingSince;
-            _atDiskSince = _sentAt = _time.GetTimestamp();
-        }
-
-        try
-        {
-            // Before any other replica has it: so a record that the own disk cannot take is refused, and its outcome is
-            // certain.
-            _acceptor.EnsureRoom(batch);
-        }
-        catch (DiskFullException exception)
-        {
-            RefuseAll(exception);
-            return;
-        }
-        catch (Exception exception)
-        {
-            End(exception);
-            return;
-        }
-
-        try
-        {
-            Send(batch);
-            if (!_acceptor.TryAppendOwn(batch, Epoch, Candidate, ConfigurationsOf(batch)))
-            {
-                End(new DeposedException($"the replica follows epoch {_acceptor.Replica.Promise.PromisedEpoch}"));
-                return;
-            }
-        }
-        catch (Exception exception)
-        {
-            End(exception);
-            return;
-        }
-
-        bool start;
-        lock (_gate)
-        {
-            (_localDurable, _atDiskSince) = (batch.Last, null);
-            if (IsFar)
-                AddToPipeline();
-            start = TryStart();
-        }
-        if (start)
-            _schedule(_flush);
-        Progress();
-    }
-
-    /// <summary>Lets followers have the batch.</summary>
-    private void Send(WalBatch batch)
-    {
-        lock (_gate)
-        {
-            _window.Add(new RecentBatches.Batch(batch.First, batch.Last, batch.Bytes.ToArray()));
-            _sealed = batch.Last;
-            MeasureRoundTrip();
-            TrimWindow();
-        }
-
-        Pump();
-    }
-
-    private (Lsn, RangeConfiguration)[] ConfigurationsOf(WalBatch batch)
-    {
-        lock (_gate)
-            return _ownConfigurations[^1].Lsn < batch.First
-                ? []
-                : [.. _ownConfigurations.Where(own => own.Lsn >= batch.First && own.Lsn <= batch.Last)];
-    }
-
     /// <summary>
     /// Goes on after the commit position may have moved: tells the owner, starts the next batch, completes waits. One
     /// thread at a time tells the owner; others leave the rest to it.
@@ -365,7 +285,10 @@ internal sealed partial class ReplicatedLog
                 return;
             }
 
-            if (Observed(last) is { } next)
+            var next = Observed(last);
+            if (next == _flush)
+                StartFlush();
+            else if (next is not null)
                 _schedule(next);
             completions?.Invoke();
         }
@@ -400,7 +323,7 @@ internal sealed partial class ReplicatedLog
     private void AdvanceCommit()
     {
         var reached = new Lsn(
-            Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : MatchOf)
+            Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : _matchOf)
         );
         if (reached > _localDurable)
             reached = _localDurable;
@@ -412,34 +335,4 @@ internal sealed partial class ReplicatedLog
 
     private ulong MatchOf(Guid replica) =>
         (replica == _acceptor.Id ? _localDurable : _peers.GetValueOrDefault(replica)?.Match ?? Lsn.Zero).Value;
-
-    /// <summary>
-    /// The disk is full, and no pending record was sent. The owner takes back what it derived from them, and service
-    /// goes on.
-    /// </summary>
-    private void RefuseAll(DiskFullException exception)
-    {
-        Lsn first;
-        lock (_gate)
-        {
-            _atDiskSince = null;
-            if (_pipeline.Count > 0)
-            {
-                _refusal = () => RefuseAll(exception);
-                return;
-            }
-            first = _flushing.First;
-            _refusing = true;
-            _flushing.Clear();
-            _forming.Clear();
-        }
-
-        _observer.OnFailed(exception, first, first);
-        lock (_gate)
-        {
-            _next = first;
-            TakeBackConfigurations(first);
-            _refusing = _busy = false;
-        }
-    }
 }

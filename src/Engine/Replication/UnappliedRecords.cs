@@ -28,10 +28,7 @@ internal sealed class UnappliedRecords
     /// <summary>Records from an LSN to the end of the log.</summary>
     public IEnumerable<WalRecord> From(Lsn from, WriteAheadLog log) =>
         _chunks.TryPeek(out var oldest) && oldest.First <= from && LastLsn == log.LastLsn
-            ? _chunks
-                .SkipWhile(chunk => chunk.Last < from)
-                .SelectMany(chunk => LogWindow.Enumerate(chunk.Records))
-                .SkipWhile(record => record.Lsn < from)
+            ? Kept(from)
             : log.ReplayFrom(from);
 
     public void Applied(Lsn lsn)
@@ -53,5 +50,19 @@ internal sealed class UnappliedRecords
     {
         _chunks.Clear();
         _bytes = 0;
+    }
+
+    private IEnumerable<WalRecord> Kept(Lsn from)
+    {
+        foreach (var chunk in _chunks)
+        {
+            for (var rest = chunk.Last < from ? default : chunk.Records; !rest.IsEmpty; )
+            {
+                var record = WalRecordCodec.DecodeChecked(rest, out var size);
+                rest = rest[size..];
+                if (record.Lsn >= from)
+                    yield return record;
+            }
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Mail;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
@@ -10,6 +11,7 @@ internal sealed class LeaderRoutes(
     INodes nodes,
     ILeaderHost host,
     LeaderFinder finder,
+    Mailbox mail,
     ControlOptions options,
     TimeProvider time
 )
@@ -37,7 +39,7 @@ internal sealed class LeaderRoutes(
         if (descriptor is not null && finder.CheckReachable(descriptor) is { } cutOff)
             throw new GrainDbException(cutOff);
         if (!_remote.TryGetValue(range, out var remote))
-            remote = _remote.GetOrAdd(range, new RemoteLeader(range, nodes, finder, options, time));
+            remote = _remote.GetOrAdd(range, new RemoteLeader(range, nodes, finder, mail, options, time));
         remote.Descriptor = descriptor;
         return remote;
     }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -15,6 +16,7 @@ internal sealed class RemoteLeader(
     RangeId range,
     INodes nodes,
     LeaderFinder finder,
+    Mailbox mail,
     ControlOptions options,
     TimeProvider time
 ) : LeaderOperations
@@ -41,20 +43,31 @@ internal sealed class RemoteLeader(
             );
     }
 
-    protected override async ValueTask<TResult> AskAsync<TRequest, TResult>(
+    protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
         Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+    ) =>
+        AskNodeAsync((Own: this, request, ask), static (node, call, began) =>
+            call.Own.SendAsync(node, call.request, call.ask, began)
+        );
+
+    /// <param name="call">What is sent.</param>
+    /// <param name="send">Calls a node, and gets when the attempt began. Its answer may be <see cref="NotLed"/>.</param>
+    public async ValueTask<TResult> AskNodeAsync<TCall, TResult>(
+        TCall call,
+        Func<string, TCall, long, ValueTask<TResult>> send
     )
+        where TResult : IFailable<TResult>?
     {
         var began = time.GetTimestamp();
         if (finder.Guess(range, Descriptor) is not { } guess)
-            return await SendAsync(await SearchAsync(LeaderNeed.OfRequest), request, ask, began);
-        var result = await SendAsync(guess, request, ask, began);
+            return await send(await SearchAsync(LeaderNeed.OfRequest), call, began);
+        var result = await send(guess, call, began);
         if (!NotLed.IsAnswer(result?.Failure, range, guess))
             return result;
         var search = SearchAsync(LeaderNeed.OfRequest with { Refusing = guess });
         if (time.GetElapsedTime(began) < options.LeaderWait)
-            return await SendAsync(await search, request, ask, began);
+            return await send(await search, call, began);
 
         // That node has waited for its own campaign. A second wait could cost a write its outcome.
         search.Abandon();
@@ -71,7 +84,7 @@ internal sealed class RemoteLeader(
     {
         var route = _last is { } last && last.Node == node ? last : _last = NewRoute(node);
         var spent = time.GetElapsedTime(began) + nodes.LeastRoundTripTo(node);
-        var call = ask(route.Leader, Deduct(request, spent)).AsTask();
+        var call = mail.To(node).AskLeaderAsync(range, Deduct(request, spent), route.Leader, ask).AsTask();
         var isWatched = !call.IsCompleted && MayBeAbandoned(request);
         var replaced = isWatched ? route.Enter() : CancellationToken.None;
         try

@@ -22,6 +22,8 @@ namespace GrainDb.Engine.Sagas;
 /// </summary>
 public sealed class SagaDriver
 {
+    private const int MaxFailuresAway = 3;
+
     private readonly string _id;
     private readonly Func<double> _jitter;
     private readonly List<SagaProposal> _proposals = [];
@@ -49,6 +51,20 @@ public sealed class SagaDriver
     /// The saga's state as last read from its log; null before the first read, and if there is no such saga.
     /// </summary>
     public SagaState? State { get; private set; }
+
+    /// <summary>
+    /// Whether another node should run the saga. The driver then logs the answers of its calls, and begins no new ones.
+    /// Afterwards it reads what that node has appended.
+    /// </summary>
+    internal bool IsDisplaced
+    {
+        get;
+        set => (_rereads, field) = (_rereads || (field && !value), value);
+    }
+
+    /// <summary>Whether a displaced driver has nothing left to log, or has failed to log it for some time.</summary>
+    internal bool MayLeave =>
+        IsDisplaced && _inFlight.Count == _answers.Count && (_answers is [] || _failures >= MaxFailuresAway);
 
     /// <summary>
     /// Whether nothing is under way and no request waits. The host may then drop the driver, and read the log again
@@ -92,7 +108,7 @@ public sealed class SagaDriver
         var effects = new List<SagaEffect>();
         foreach (var action in State is null ? [] : SagaMachine.Next(State, now, _inFlight))
         {
-            if (action is SagaAction.Call call)
+            if (action is SagaAction.Call call && !IsDisplaced)
             {
                 _inFlight.Add(call.Step.Step.Name);
                 effects.Add(new SagaEffect.Call(call));

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Sagas;
 
@@ -98,4 +99,13 @@ public static class SagaKeys
     private static long Second(DateTimeOffset moment) => Math.Max(moment.ToUnixTimeSeconds(), 0);
 
     private static byte[] Bytes(string key) => Encoding.UTF8.GetBytes(key);
+
+    /// <summary>The keys inside a range at which it may be split, so that each saga stays in one range.</summary>
+    internal static byte[][] CutsInside(RangeDescriptor range) =>
+        [
+            .. Enumerable
+                .Range(1, Buckets - 1)
+                .Select(index => new[] { (byte)BucketName(index) })
+                .Where(key => range.Contains(key) && !key.AsSpan().SequenceEqual(range.Start)),
+        ];
 }

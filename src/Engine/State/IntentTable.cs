@@ -119,6 +119,20 @@ internal sealed class IntentTable
         _stamps.Clear();
     }
 
+    /// <summary>A quick test, which allocates nothing. False only if nothing here conflicts with the work.</summary>
+    public bool MayObstruct(TransactionWork work)
+    {
+        if (Count == 0)
+            return false;
+        foreach (var write in work.Writes)
+        {
+            if (_writers.ContainsKey(write.Key) || _lockers.ContainsKey(write.Key))
+                return true;
+        }
+
+        return _intervalLockers.Count + work.ReadKeys.Length + work.ReadIntervals.Length > 0;
+    }
+
     public PreparedTransaction? WriterOf(ReadOnlyMemory<byte> key) => _writers.GetValueOrDefault(key);
 
     /// <summary>Returns the intents in an interval, ordered by key.</summary>

@@ -143,7 +143,14 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(clock);
-        var log = WriteAheadLog.Open(options.Wal, files, options.Directory, options.Range, options.Incarnation);
+        var log = WriteAheadLog.OpenInTurns(
+            options.Wal,
+            files,
+            options.Directory,
+            options.Range,
+            options.Incarnation,
+            options.Turns
+        );
         try
         {
             var replica = new RangeReplica(

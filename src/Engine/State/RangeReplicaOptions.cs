@@ -2,6 +2,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
@@ -49,4 +50,7 @@ public sealed record RangeReplicaOptions(
 
     /// <summary>Whether it has been opened with <see cref="IsNew"/>.</summary>
     internal bool HasHardState { get; init; }
+
+    /// <summary>Null if the log must flush each batch by itself.</summary>
+    internal WriteTurns? Turns { get; init; }
 }

@@ -34,6 +34,7 @@ public static class ReplicaFiles
     public static bool TryDiscardDamaged(RangeReplicaOptions options, IWalFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(options);
+        options.Turns?.Journal.Release(options.Incarnation);
         try
         {
             var file = HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation);
@@ -106,4 +107,24 @@ public static class ReplicaFiles
             ? $"the log ends in epoch {log.LastEpoch}, but the hard state promises only {promise.PromisedEpoch}: "
                 + "the last promise is lost"
         : null;
+
+    /// <summary>Durably takes the vote from a closed replica that may have lost records. It keeps its files.</summary>
+    /// <exception cref="IOException">The hard state cannot be written.</exception>
+    internal static void GiveVoteUp(IWalFileSystem files, string directory, RangeId range, Guid replica)
+    {
+        try
+        {
+            var file = HardStateFile.Open(files, directory, range, replica);
+            if (file.Read() is { ReplicaState: (byte)ReplicaState.Member, PromisedEpoch.Value: > 0 } promise)
+                file.Write(promise with { ReplicaState = (byte)ReplicaState.Recovering });
+        }
+        catch (WalCorruptionException)
+        {
+            // Without its promise the replica cannot be opened.
+        }
+        catch (WalBrokenException exception)
+        {
+            throw new IOException(exception.Reason, exception);
+        }
+    }
 }

@@ -1,8 +1,10 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Leases;
 
 namespace GrainDb.Engine.Storage;
@@ -36,4 +38,8 @@ internal sealed record NodeBounds
 
     /// <summary>The entries after which an indexer commits a transaction.</summary>
     public int IndexBatch { get; init; } = 2_000;
+
+    public JournalSizes Journal { get; init; } = JournalSizes.Default;
+
+    public MailOptions Mail { get; init; } = MailOptions.Default;
 }

@@ -41,4 +41,15 @@ internal static partial class NodeStorageLog
 
     [LoggerMessage(1152, LogLevel.Warning, "partition {Range}: its damaged replica is replaced, and kept as {Path}")]
     public static partial void DamagedSetAside(ILogger logger, RangeId range, string path);
+
+    [LoggerMessage(
+        1060,
+        LogLevel.Error,
+        "{Damage}; {Replicas} replicas may have lost their last records. Other replicas restore them; "
+            + "where there are none, run `graindb recover`"
+    )]
+    public static partial void JournalLost(ILogger logger, string damage, int replicas);
+
+    [LoggerMessage(1061, LogLevel.Warning, "the journal is not empty, so the next start replays it: {Reason}")]
+    public static partial void JournalNotEmptied(ILogger logger, string reason);
 }

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -18,6 +19,8 @@ namespace GrainDb.Engine.Storage;
 /// </summary>
 internal sealed class NodeStorage
 {
+    public const string LostWithJournal = "its last records may have been lost with the journal";
+
     private readonly Lock _manifestLock = new();
     private readonly INodeSettings _node;
     private readonly ILogger<NodeStorage> _logger;
@@ -28,10 +31,12 @@ internal sealed class NodeStorage
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
     private volatile MetaPlace? _metaPlace;
+    private bool _hasDeleted;
 
     public NodeStorage(
         INodeSettings node,
         IStorageSettings options,
+        JournalSizes journal,
         IWalFileSystem files,
         Func<Guid> newId,
         ILogger<NodeStorage> logger
@@ -49,9 +54,12 @@ internal sealed class NodeStorage
             options.Wal.MaxSegmentBytes
         );
         Files = new ReservingFileSystem(files, Room);
+        Journal = new(Files, JournalPath, journal);
     }
 
     public IWalFileSystem Files { get; }
+
+    public Journal Journal { get; }
 
     public DiskRoom Room { get; }
 
@@ -70,6 +78,8 @@ internal sealed class NodeStorage
 
     /// <summary>The last known location of the catalog, with its version.</summary>
     public MetaPlace MetaPlace => _metaPlace ?? new MetaPlace(CatalogRange.Unformed(_node.BootstrapNodes), AsOf: 0);
+
+    private string JournalPath => Path.Combine(_node.DataDirectory, Journal.FileName);
 
     private ReplicaManifest Manifest =>
         _manifest ?? throw new InvalidOperationException("the data directory is not open");
@@ -303,6 +313,7 @@ internal sealed class NodeStorage
                 _manifest.Unlist(range, replica);
             }
 
+            new JournalReplay(Files, _node.DataDirectory, _manifest, _logger).Run();
             CreateMetaReplica();
             if (!_manifest.IsRaised || _identity.DatabaseId is null)
                 Admission = _admission.Task;
@@ -318,7 +329,53 @@ internal sealed class NodeStorage
         NodeStorageLog.Opened(_logger, _node.DataDirectory, _node.Name, Identity.Incarnation, _manifest.Replicas.Count);
     }
 
-    public void Close() => _lock?.Dispose();
+    /// <summary>Leaves the journal empty, unless the disk fails.</summary>
+    public void Close()
+    {
+        try
+        {
+            Journal.Empty();
+        }
+        catch (Exception exception) when (exception is IOException or WalBrokenException)
+        {
+            NodeStorageLog.JournalNotEmptied(_logger, exception.Message);
+        }
+        finally
+        {
+            Journal.Dispose();
+            _lock?.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// Creates an empty journal if there is none. Earlier releases must already refuse the directory.
+    /// </summary>
+    public void CreateJournal()
+    {
+        lock (_manifestLock)
+        {
+            if (Manifest.HasJournal)
+                return;
+            Journal.Create(Files, JournalPath);
+            Manifest.SetJournal(exists: true);
+        }
+    }
+
+    /// <summary>Whether a replica was deleted since the last call.</summary>
+    public bool TakeDeletions() => Interlocked.Exchange(ref _hasDeleted, false);
+
+    /// <summary>Lets an eventual replica go on without the records that it may have lost with the journal.</summary>
+    /// <returns>False if the node has no such replica.</returns>
+    public bool TryAcceptLoss(RangeId range, Guid replica)
+    {
+        lock (_manifestLock)
+        {
+            if (Manifest.Find(range) is not { HasForgotten: true } entry || entry.Id != replica)
+                return false;
+            Manifest.SetForgotten([range], hasForgotten: false);
+            return true;
+        }
+    }
 
     /// <summary>Each bootstrap node creates its replica of the catalog itself; see <c>MetaFormation</c>.</summary>
     private void CreateMetaReplica()
@@ -339,6 +396,7 @@ internal sealed class NodeStorage
     /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
     private void DeleteFiles(string directory)
     {
+        Volatile.Write(ref _hasDeleted, true);
         Room.Release(directory);
         if (!Files.DirectoryExists(directory))
             return;
@@ -372,6 +430,8 @@ internal sealed class NodeStorage
                 0,
                 "the manifest lists this replica, but its files are missing"
             );
+        if (entry.HasForgotten)
+            throw new WalCorruptionException(directory, 0, LostWithJournal);
         if (!entry.IsOpened)
             MakeEmpty(directory);
         var replica = open(entry);

@@ -63,6 +63,12 @@ internal sealed class ReplicaManifest
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasHardState { get; init; }
+
+        /// <summary>
+        /// Whether an eventual replica may have lost records with the journal, and so could give a dot twice.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasForgotten { get; init; }
     }
 
     /// <summary>The content of the file.</summary>
@@ -77,7 +83,14 @@ internal sealed class ReplicaManifest
         ImmutableSortedDictionary<long, Entry> Replicas,
         ImmutableSortedDictionary<long, ImmutableArray<Guid>> Removed,
         Guid? MetaOfferedTo
-    );
+    )
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasJournal { get; init; }
+    }
+
+    /// <summary>Whether the journal must exist. It gets no entry before this is durable.</summary>
+    public bool HasJournal => _content.HasJournal;
 
     /// <summary>Whether earlier releases refuse the directory.</summary>
     public bool IsRaised => _content.Format == Format;
@@ -169,6 +182,16 @@ internal sealed class ReplicaManifest
             file.Sync();
             _content = raised;
         }
+    }
+
+    public void SetJournal(bool exists) => Write(_content with { HasJournal = exists });
+
+    public void SetForgotten(IEnumerable<RangeId> ranges, bool hasForgotten)
+    {
+        var changed = ranges.Select(range =>
+            KeyValuePair.Create(range.Value, Find(range)! with { HasForgotten = hasForgotten })
+        );
+        Write(_content with { Replicas = _content.Replicas.SetItems(changed) });
     }
 
     public Entry? Find(RangeId range) => _content.Replicas.GetValueOrDefault(range.Value);

@@ -4,6 +4,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
@@ -19,6 +20,7 @@ internal sealed class ReplicaOpener(
     HybridLogicalClock clock,
     MemoryGuard memory,
     RunStorage runs,
+    WriteTurns turns,
     ILogger<NodeStorage> logger
 )
 {
@@ -109,6 +111,7 @@ internal sealed class ReplicaOpener(
             Idempotency = node.Idempotency,
             Runs = runs,
             Memory = memory,
+            Turns = turns,
         };
 
     private RangeReplicaOptions OptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
@@ -121,5 +124,6 @@ internal sealed class ReplicaOpener(
             CheckpointBlockBytes = bounds.CheckpointBlockBytes,
             Runs = range == RangeId.Meta ? null : runs,
             Memory = memory,
+            Turns = range == RangeId.Meta ? null : turns, // the recovery from a lost journal needs the catalog
         };
 }

@@ -8,6 +8,15 @@ internal interface IScheduler
     /// <summary>Runs work that may wait for the disk, and for which nobody waits.</summary>
     void Schedule(Action work);
 
+    /// <summary>Runs work that does not wait for the disk, after all that is ready to run.</summary>
+    void Post(Action work);
+
+    /// <summary>
+    /// Lets threads go first that wait for this processor. They often bring more for the same flush or message. With a
+    /// free processor it returns at once.
+    /// </summary>
+    void GiveWay() { }
+
     /// <summary>Runs work that blocks, or that must not depend on the caller's turns.</summary>
     Task<T> RunAsync<T>(Func<T> work);
 

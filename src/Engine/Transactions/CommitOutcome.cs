@@ -27,6 +27,9 @@ internal sealed record CommitOutcome
     /// <summary>The result of an earlier transaction for the same request. This transaction is then aborted.</summary>
     public IdempotencyRecord? Repeated { get; init; }
 
+    /// <summary>See <see cref="RangeCommitResult.Found"/>.</summary>
+    public TransactResult? Found { get; init; }
+
     public static CommitOutcome Committed(Timestamp at) =>
         new() { Status = TransactionStatus.Committed, CommitTimestamp = at };
 

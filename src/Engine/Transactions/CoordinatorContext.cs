@@ -99,6 +99,11 @@ public sealed record CoordinatorContext
     public TransactionId NewId(Timestamp began, string? owner) =>
         owner is null ? NewId(began) : WithOwner(NewId(began), owner);
 
+    /// <summary>
+    /// The ranges of a keyspace, if all nodes can evaluate a <see cref="TransactPart"/>; otherwise null.
+    /// </summary>
+    internal Func<string, IKeyspaceRoutes?> EvaluatingRoutesOf { get; init; } = static _ => null;
+
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 
     /// <summary>Returns a random number in [0, 1) for <see cref="Backoff"/>.</summary>

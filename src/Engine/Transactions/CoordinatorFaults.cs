@@ -27,6 +27,8 @@ internal static class CoordinatorFaults
         NoReadValidation = new(),
         // A prepare without an answer counts as prepared.
         AssumePrepared = new(),
+        // A range evaluates checks and reads without locking their keys.
+        EvaluateWithoutLock = new(),
         // A read-only transaction, or a scan of several pages, uses its own node's clock for its snapshot.
         TrustOwnClock = new();
 }

@@ -36,29 +36,48 @@ internal sealed class DistributedCommit
     /// <summary>The part of the commit's time that the prepares must leave for the decision, or for an abort.</summary>
     private static readonly TimeSpan DecisionMargin = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The pause between attempts to find out an unknown outcome, after the client has its answer.</summary>
+    private static readonly Backoff SettlePause = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
+
     private readonly CoordinatorContext _context;
     private readonly TransactionId _transaction;
     private readonly Timestamp _deadline;
     private readonly CommitParticipant _anchor;
     private readonly CommitParticipant[] _others;
     private readonly RangeId[] _otherRanges;
+    private readonly Findings? _findings;
+
+    // The earliest expiry among the values that the other ranges have evaluated; zero for none.
+    private Timestamp _expiry;
 
     /// <param name="context">The node's context.</param>
     /// <param name="transaction">The transaction.</param>
     /// <param name="participants">The participants. At least one of them writes.</param>
+    /// <param name="findings">Gets what the ranges beside the anchor evaluate; null if they evaluate nothing.</param>
     public DistributedCommit(
         CoordinatorContext context,
         TransactionId transaction,
-        IReadOnlyList<CommitParticipant> participants
+        IReadOnlyList<CommitParticipant> participants,
+        Findings? findings
     )
     {
+        _findings = findings;
         (_context, _transaction, _deadline) = (context, transaction, TransactionDeadline.Of(transaction));
         _anchor = participants
             .Where(participant => participant.Work.Writes.Length > 0)
-            .MaxBy(writer => (context.AnchorRank(writer.Range), context.IsLedHere(writer.Range)))!;
+            .MaxBy(writer =>
+                (
+                    context.AnchorRank(writer.Range),
+                    writer.Work is { Part: not null, Idempotency: not null },
+                    writer.Work.Part is { Request.Checks.Count: 0 }, // a check that fails in a prepare needs no record
+                    context.IsLedHere(writer.Range)
+                )
+            )!;
         _others = [.. participants.Where(participant => participant != _anchor)];
         _otherRanges = [.. _others.Select(other => other.Range)];
     }
+
+    public CommitParticipant Anchor => _anchor;
 
     /// <summary>
     /// Whether nothing was committed because the only range was split, so that the same id may be committed after its
@@ -95,9 +114,41 @@ internal sealed class DistributedCommit
         }
     }
 
+    /// <summary>
+    /// Finds the outcome after the client was told that it is unknown. If the transaction has not committed by now, it
+    /// is aborted. It stays unknown if the anchor does not answer for as long as it remembers.
+    /// </summary>
+    public async Task<CommitOutcome> FindOutcomeAsync()
+    {
+        while (_context.Clock.Now() <= TransactionDeadline.RememberedUntil(_transaction))
+        {
+            var outcome = await AbortUnlessCommittedAsync(TransactionLimits.PrepareTimeout);
+            if (outcome.Status != TransactionStatus.Unknown)
+                return outcome;
+            await Task.Delay(SettlePause.After(1, _context.Jitter()), _context.Time);
+        }
+
+        return CommitOutcome.Unknown(_transaction);
+    }
+
+    /// <summary>
+    /// A range that had prepared before does not evaluate again, so the request takes a snapshot instead.
+    /// </summary>
+    private Failure? TakeFindings(CommitParticipant participant, PrepareResult prepared)
+    {
+        if (participant.Work.Part is not { } part)
+            return null;
+        if (prepared.Found is not { } found)
+            return Findings.NeedsSnapshot;
+        _findings!.Add(part, found);
+        if (!prepared.ExpiresAt.IsZero && (_expiry.IsZero || prepared.ExpiresAt < _expiry))
+            _expiry = prepared.ExpiresAt;
+        return null;
+    }
+
     /// <summary>Aborts the transaction unless it has committed, because the client no longer waits for it.</summary>
     /// <returns>The outcome, which may still be unknown.</returns>
-    public async Task<CommitOutcome> AbortUnlessCommittedAsync(TimeSpan timeout)
+    private async Task<CommitOutcome> AbortUnlessCommittedAsync(TimeSpan timeout)
     {
         var decision = await AbortAsync(isPrepared: false, timeout);
         return decision.Failure is null
@@ -166,7 +217,11 @@ internal sealed class DistributedCommit
     /// </summary>
     private async Task<CommitOutcome> CommitAsync(Timestamp after, TimeBudget budget)
     {
-        var request = new RangeCommit(_anchor.Work, _otherRanges, after) { Before = EarliestExpiry() };
+        var request = new RangeCommit(_anchor.Work, _otherRanges, after)
+        {
+            Before = EarliestExpiry(),
+            Found = _anchor.Work.Idempotency is null ? null : _findings?.Result,
+        };
         var mayHaveHappened = false;
         Failure? refused = null;
         for (var failed = 1; ; failed++)
@@ -175,7 +230,7 @@ internal sealed class DistributedCommit
             if (answer.Repeated is { } repeated)
                 return CommitOutcome.RepeatedAs(repeated);
             if (answer.Failure is not { } failure)
-                return Committed(answer.CommitTimestamp);
+                return Committed(answer.CommitTimestamp) with { Found = answer.Found };
             var isRefused = failure.Outcome == Outcome.NotApplied;
 
             // An overloaded anchor has a leader, and most of its bounds do not apply to an abort.
@@ -239,14 +294,14 @@ internal sealed class DistributedCommit
         CommitOutcome? refused = null;
         while (left.Count > 0 && (refused is null || left.Exists(preparing => preparing.IsCompleted)))
         {
-            var preparing = await Task.WhenAny(left);
+            var preparing = left is [var only] ? only : await Task.WhenAny(left);
             left.Remove(preparing);
             var (participant, answer, mayHold) = await preparing;
             if (!mayHold)
                 mayHoldIntents.Remove(participant.Range);
             if (answer.Repeated is { } repeated)
                 refused = CommitOutcome.RepeatedAs(repeated);
-            else if (answer.Failure is { } failure)
+            else if ((answer.Failure ?? TakeFindings(participant, answer)) is { } failure)
                 refused = Combine(refused, Refusal(participant, failure));
             else if (!CoordinatorFaults.ForgetPrepareTimestamps)
                 highest = Timestamp.Later(highest, answer.PrepareTimestamp);
@@ -369,12 +424,12 @@ internal sealed class DistributedCommit
         };
 
     /// <summary>
-    /// Returns the earliest expiry among the keys that the other ranges partly change; zero if none expires. The anchor
+    /// Returns the earliest expiry among the keys that the other ranges evaluate or change; zero if none expires. The anchor
     /// checks its own keys.
     /// </summary>
     private Timestamp EarliestExpiry()
     {
-        var earliest = Timestamp.Zero;
+        var earliest = _expiry;
         foreach (var other in _others)
         {
             foreach (var write in other.Work.Writes)

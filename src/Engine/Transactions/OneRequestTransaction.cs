@@ -7,11 +7,12 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Engine.Transactions;
 
 /// <summary>
-/// A transaction that arrives in one request, over any number of ranges. (1) It reads everything that it needs from one
-/// snapshot. (2) If a check fails, that snapshot is the answer. (3) Otherwise it evaluates and commits its writes. The
-/// commit validates the checks and increments and, with serializable isolation, all reads. After a conflict the
-/// transaction is evaluated again, until its time is up. The same happens while another transaction carries out the
-/// same request; that one's answer is then used for both.
+/// A transaction that arrives in one request, over any number of ranges. Usually its ranges evaluate it
+/// (<see cref="EvaluatedCommit"/>). Otherwise: (1) It reads everything that it needs from one snapshot. (2) If a check
+/// fails, that snapshot is the answer. (3) Otherwise it evaluates and commits its writes. The commit validates the
+/// checks and increments and, with serializable isolation, all reads. After a conflict the transaction is evaluated
+/// again, until its time is up. The same happens while another transaction carries out the same request; that one's
+/// answer is then used for both.
 /// </summary>
 public sealed class OneRequestTransaction
 {
@@ -60,12 +61,14 @@ public sealed class OneRequestTransaction
             );
         }
 
-        return request
-            .Checks.Select(check => KeyLimits.Check(check.Key))
-            .Concat(request.Reads.Select(Validate))
-            .Concat(request.Writes.Select(write => Validate(write, context)))
-            .FirstOrDefault(failure => failure is not null)
-            ?? CheckTotals(request);
+        Failure? invalid = null;
+        for (var i = 0; i < request.Checks.Count; i++)
+            invalid ??= KeyLimits.Check(request.Checks[i].Key);
+        for (var i = 0; i < request.Reads.Count; i++)
+            invalid ??= Validate(request.Reads[i]);
+        for (var i = 0; i < request.Writes.Count; i++)
+            invalid ??= Validate(request.Writes[i], context);
+        return invalid ?? CheckTotals(request);
     }
 
     /// <summary>Runs the transaction until it has an answer or the time is up.</summary>
@@ -75,7 +78,8 @@ public sealed class OneRequestTransaction
     {
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
-        var used = new HashSet<TransactionId>();
+        HashSet<TransactionId>? used = null;
+        var needsSnapshot = false;
         for (var failed = 1; ; failed++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
@@ -84,13 +88,32 @@ public sealed class OneRequestTransaction
             do
             {
                 transaction = _context.NewId(began, _request.Owner);
-            } while (_request.Owner is not null && !used.Add(transaction));
-            var result = await AttemptAsync(
-                transaction,
-                settles: failed > AttemptsWithoutClocks || !_context.AreClocksRemote(),
-                budget,
-                cancellationToken
+            } while (_request.Owner is not null && !(used ??= []).Add(transaction));
+            var evaluating =
+                !needsSnapshot && EvaluatedCommit.TryBegin(_context, _request, transaction, budget, out var begun)
+                    ? begun
+                    : null;
+            var settles = failed > AttemptsWithoutClocks || !_context.AreClocksRemote();
+            var result = await (
+                evaluating?.WaitAsync(cancellationToken)
+                ?? AttemptAsync(transaction, settles, budget, cancellationToken)
             );
+
+            // A check that fails goes before a refusal of the writes, and only a snapshot can tell.
+            if (
+                evaluating is not null
+                && !budget.IsOver
+                && result.Failure is { Outcome: Outcome.NotApplied } refusal
+                && (
+                    refusal.Conflict == ConflictReason.Condition
+                    || (refusal.Code is ErrorCode.MemoryFull or ErrorCode.Overloaded && _request.Checks.Count > 0)
+                )
+            )
+            {
+                needsSnapshot = true;
+                continue;
+            }
+
             if (
                 result.Failure
                 is not {
@@ -370,11 +393,13 @@ public sealed class OneRequestTransaction
                 ErrorCode.TransactionTooLarge,
                 $"the transaction writes more than {TransactionLimits.MaxBytes} bytes, which is the limit"
             );
-        var isTwice = request
-            .Writes.GroupBy(write => write.Keyspace)
-            .Any(keyspace =>
-                keyspace.Select(write => write.Write.Key).Distinct(KeyComparer.Instance).Count() != keyspace.Count()
-            );
+        var isTwice = request.Writes is [var first, var second]
+            ? first.Keyspace == second.Keyspace && first.Write.Key.Span.SequenceEqual(second.Write.Key.Span)
+            : request
+                .Writes.GroupBy(write => write.Keyspace)
+                .Any(keyspace =>
+                    keyspace.Select(write => write.Write.Key).Distinct(KeyComparer.Instance).Count() != keyspace.Count()
+                );
         return isTwice ? Invalid("a transaction can write each key only once") : null;
     }
 

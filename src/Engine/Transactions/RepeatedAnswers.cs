@@ -1,4 +1,5 @@
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Transactions;
@@ -32,4 +33,13 @@ internal static class RepeatedAnswers
             Outcome.Applied,
             $"the request took effect at {record.Version}, and its answer was dropped for lack of room"
         );
+
+    /// <summary>The answer of a committed transaction whose results cannot be found again.</summary>
+    public static TransactResult Lost(TransactionId transaction, Timestamp commit)
+    {
+        var detail = $"the transaction is committed at {commit}; what it read was lost on the way";
+        return TransactResult.Failed(
+            new(ErrorCode.OutcomeUnknown, Outcome.Applied, detail) { Transaction = transaction }
+        );
+    }
 }

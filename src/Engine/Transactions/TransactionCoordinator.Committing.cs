@@ -11,9 +11,6 @@ namespace GrainDb.Engine.Transactions;
 /// <summary>Commits a transaction.</summary>
 public sealed partial class TransactionCoordinator
 {
-    /// <summary>The pause between attempts to find out an unknown outcome, after the client has its answer.</summary>
-    private static readonly Backoff SettlePause = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
-
     /// <summary>
     /// Commits the transaction. A repeated call returns the same answer; if that was unknown, it returns the outcome
     /// once it is known.
@@ -141,7 +138,9 @@ public sealed partial class TransactionCoordinator
                     var (participants, failure) = lost is null
                         ? await PlanAsync(reads, idempotency, budget)
                         : ([], lost);
-                    deciding = failure is null ? new DistributedCommit(_context, Id, participants) : null;
+                    deciding = failure is null
+                        ? new DistributedCommit(_context, Id, participants, findings: null)
+                        : null;
                     outcome = deciding is null ? CommitOutcome.Aborted(failure!) : await deciding.RunAsync(budget);
                 } while (deciding?.MayDivideAnew(outcome) == true && !budget.IsOver);
             }
@@ -156,7 +155,7 @@ public sealed partial class TransactionCoordinator
         Note(outcome);
         commit.SetResult(outcome.ToResult());
         if (outcome.Status == TransactionStatus.Unknown)
-            await FindOutcomeAsync(deciding!);
+            Note(await deciding!.FindOutcomeAsync());
     }
 
     private void Note(CommitOutcome outcome)
@@ -174,25 +173,6 @@ public sealed partial class TransactionCoordinator
 
     /// <summary>The write whose range stores the idempotency stamp; null for the one with the smallest key.</summary>
     internal TransactWrite? StampedWrite { get; init; }
-
-    /// <summary>
-    /// Finds the outcome after the client was told that it is unknown. If the transaction has not committed by now, it
-    /// is aborted.
-    /// </summary>
-    private async Task FindOutcomeAsync(DistributedCommit commit)
-    {
-        while (_context.Clock.Now() <= TransactionDeadline.RememberedUntil(Id))
-        {
-            var outcome = await commit.AbortUnlessCommittedAsync(TransactionLimits.PrepareTimeout);
-            if (outcome.Status != TransactionStatus.Unknown)
-            {
-                Note(outcome);
-                return;
-            }
-
-            await Task.Delay(SettlePause.After(1, _context.Jitter()), _context.Time);
-        }
-    }
 
     /// <summary>Divides the writes, and the reads that the commit validates, by range.</summary>
     private async Task<(IReadOnlyList<CommitParticipant> Participants, Failure? Failure)> PlanAsync(

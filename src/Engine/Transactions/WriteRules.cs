@@ -79,7 +79,7 @@ internal static class WriteRules
     /// <param name="request">The request.</param>
     /// <param name="exists">Whether the key of the delete with this index exists.</param>
     public static bool[] Existed(TransactRequest request, Func<int, bool> exists) =>
-        request.Writes.Any(write => IsReportedDelete(request, write))
+        request.ReportsExisted && request.Writes.Any(write => IsReportedDelete(request, write))
             ? [.. request.Writes.Select((write, index) => IsReportedDelete(request, write) && exists(index))]
             : [];
 

@@ -33,37 +33,25 @@ public sealed partial class WriteAheadLog
         if (batch.FirstEpoch < _lastEpoch)
             throw new ArgumentException($"the batch has epoch {batch.FirstEpoch}, the log {_lastEpoch}", nameof(batch));
 
+        Spill();
         var framedBytes = BatchFrame.Bytes + batch.RecordBytes;
         if (!_active.Fits(framedBytes))
             Rotate(framedBytes, LogRoom.Unreserved);
         _isRoomPromised = false;
         try
         {
-            _file.Write(_active.End, batch.Framed(_active.Salt));
-            _file.SyncData();
+            WriteFrame(batch);
         }
         catch (Exception exception) // also a full disk: after a successful allocation it may have torn the write
         {
             throw Break("writing a batch failed", exception);
         }
 
-        _markedClosed = false;
+        (_markedClosed, _endsWithBatch) = (false, true);
         lock (_gate)
         {
-            _active.Extend(batch.First, batch.Last, framedBytes);
-            (_lastLsn, _lastEpoch, _lastTimestamp) = (
-                batch.Last,
-                batch.LastEpoch,
-                Timestamp.Later(_lastTimestamp, batch.LargestTimestamp)
-            );
-            _appendedBytes += framedBytes;
-            _counters = _counters with
-            {
-                Batches = _counters.Batches + 1,
-                Records = _counters.Records + batch.Count,
-                Bytes = _counters.Bytes + framedBytes,
-                Syncs = _counters.Syncs + 1,
-            };
+            NoteWritten(batch);
+            NoteAppended(batch, batch.RecordBytes);
             if (!_onReserve)
                 (_status, _statusReason) = (WalStatus.Healthy, "");
         }
@@ -104,7 +92,7 @@ public sealed partial class WriteAheadLog
         using var only = EnterAppender();
         ThrowIfBroken();
         var framedBytes = BatchFrame.Bytes + recordBytes;
-        if (!_active.Fits(framedBytes) || (_activeIsOfReserve && !fromReserve))
+        if (!FitsBehindTail(framedBytes) || (_activeIsOfReserve && !fromReserve))
             Rotate(framedBytes, room);
         _isRoomPromised = true;
         lock (_gate)
@@ -139,6 +127,7 @@ public sealed partial class WriteAheadLog
     /// </summary>
     private void BeginSegment(long wantedBytes, int neededBytes, LogRoom room)
     {
+        Spill();
         var full = _active;
         var replaces = _lastLsn.Next == full.Header.FirstLsn;
         Segment next;
@@ -218,6 +207,33 @@ public sealed partial class WriteAheadLog
                 );
             return segment;
         }
+    }
+
+    private void WriteFrame(WalBatch records)
+    {
+        _file.Write(_active.End, records.Framed(_active.Salt));
+        _file.SyncData();
+    }
+
+    /// <summary>The active segment has another frame. Requires the gate.</summary>
+    private void NoteWritten(WalBatch records)
+    {
+        _active.Extend(records.First, records.Last, BatchFrame.Bytes + records.RecordBytes);
+        _counters = _counters with { Syncs = _counters.Syncs + 1 };
+    }
+
+    /// <summary>The log ends with these records now, of which so many bytes are new. Requires the gate.</summary>
+    private void NoteAppended(WalBatch records, int newBytes)
+    {
+        _counters = _counters with
+        {
+            Batches = _counters.Batches + 1,
+            Records = _counters.Records + (long)(records.Last.Value - _lastLsn.Value),
+            Bytes = _counters.Bytes + BatchFrame.Bytes + newBytes,
+        };
+        _appendedBytes += BatchFrame.Bytes + newBytes;
+        (_lastLsn, _lastEpoch) = (records.Last, records.LastEpoch);
+        _lastTimestamp = Timestamp.Later(_lastTimestamp, records.LargestTimestamp);
     }
 
     private AppenderTurn EnterAppender()

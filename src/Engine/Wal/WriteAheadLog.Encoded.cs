@@ -30,7 +30,7 @@ public sealed partial class WriteAheadLog
         if (from < FirstLsn)
             throw new LogTruncatedException(FirstLsn);
         last = new(from.Value - 1);
-        var (spans, replacements) = Snapshot(from);
+        var (spans, tail, replacements) = Snapshot(from);
         var total = 0;
         try
         {
@@ -47,8 +47,10 @@ public sealed partial class WriteAheadLog
                     out var bytes
                 );
                 total += bytes;
-                if (!complete || total >= maxBytes)
-                    break;
+                if (complete && total < maxBytes)
+                    continue;
+                tail = [];
+                break;
             }
         }
         catch (WalCorruptionException)
@@ -58,6 +60,18 @@ public sealed partial class WriteAheadLog
         }
 
         ThrowIfReplaced(replacements);
+        for (
+            var rest = tail.AsSpan();
+            !rest.IsEmpty && WalRecordCodec.TryReadSize(rest, out var size);
+            rest = rest[size..]
+        )
+        {
+            if (total > 0 && size > maxBytes - total)
+                break;
+            destination.Write(rest[..size]);
+            (total, last) = (total + size, WalRecordCodec.LsnOf(rest));
+        }
+
         return total;
     }
 }

@@ -94,6 +94,7 @@ public sealed partial class WriteAheadLog
     {
         using var only = EnterAppender();
         ThrowIfBroken();
+        LeaveJournal();
         var header = install.Header;
         Segment segment;
         try

@@ -33,7 +33,7 @@ public sealed partial class WriteAheadLog
         lock (_gate)
         {
             epoch = _lastEpoch;
-            if (lsn == _lastLsn)
+            if (lsn == _lastLsn || (!_tail.IsEmpty && lsn.Next >= _tail.First && lsn < _lastLsn))
                 return true;
             if (lsn > _lastLsn || lsn.Next < _segments[0].Header.FirstLsn)
                 return false;
@@ -92,6 +92,7 @@ public sealed partial class WriteAheadLog
                 $"records up to checkpoint {CheckpointLsn}, and those before {FirstLsn}, cannot be removed",
                 nameof(from)
             );
+        LeaveJournal();
         try
         {
             lock (_removing)
@@ -170,13 +171,19 @@ public sealed partial class WriteAheadLog
 
     private IEnumerable<WalRecord> Replay(Lsn from)
     {
-        var (spans, replacements) = Snapshot(from);
+        var (spans, tail, replacements) = Snapshot(from);
         foreach (var span in spans)
         {
             using var file = OpenForReplay(span.Path, replacements);
             using var records = new LogReader(file, span).Read(from).GetEnumerator();
             while (MoveNext(records, replacements))
                 yield return records.Current;
+        }
+
+        foreach (var record in WalRecordCodec.Enumerate(tail))
+        {
+            ThrowIfReplaced(replacements);
+            yield return record;
         }
     }
 
@@ -216,7 +223,7 @@ public sealed partial class WriteAheadLog
             throw new LogReplacedException();
     }
 
-    private (List<SegmentSpan> Spans, int Replacements) Snapshot(Lsn from)
+    private (List<SegmentSpan> Spans, byte[] Tail, int Replacements) Snapshot(Lsn from)
     {
         var replacements = CurrentReplacements();
         lock (_gate)
@@ -230,7 +237,7 @@ public sealed partial class WriteAheadLog
                     .Where(s => s.LastLsn >= from)
                     .Select(s => new SegmentSpan(s.Path, s.Salt, s.Index.OffsetAtOrBefore(from), s.End)),
             ];
-            return (spans, replacements);
+            return (spans, CopyTail(from), replacements);
         }
     }
 

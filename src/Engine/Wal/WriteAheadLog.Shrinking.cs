@@ -108,6 +108,9 @@ public sealed partial class WriteAheadLog
             TruncatePrefix(keepFrom);
         }
 
+        if (isAsked)
+            Turns?.Journal.Empty(); // its void laps still have the old records
+
         lock (_gate)
         {
             (_largestStateBytes, _wasOpenedBloated, _wantedFirstLsn) = (stateBytes, false, first);
@@ -165,7 +168,7 @@ public sealed partial class WriteAheadLog
         lock (_appender)
         {
             ThrowIfBroken();
-            var hasRecords = _active.LastLsn >= _active.Header.FirstLsn;
+            var hasRecords = _lastLsn >= _active.Header.FirstLsn;
             var isDue = _active.Capacity > _options.FirstSegmentBytes || (endsAny && hasRecords);
             try
             {

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -279,13 +280,24 @@ public sealed partial class WriteAheadLog : IDisposable
         string directory,
         RangeId range,
         Guid incarnation
+    ) => OpenInTurns(options, fs, directory, range, incarnation, turns: null);
+
+    /// <summary>The same for a log that takes part in the turns of its node.</summary>
+    internal static WriteAheadLog OpenInTurns(
+        WalOptions options,
+        IWalFileSystem fs,
+        string directory,
+        RangeId range,
+        Guid incarnation,
+        WriteTurns? turns
     )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(fs);
         options.Check(nameof(options));
         DurableDirectory.Create(fs, directory);
-        return new(options, fs, directory, range, incarnation);
+        turns?.Journal.Release(incarnation);
+        return new(options, fs, directory, range, incarnation) { Turns = turns };
     }
 
     /// <summary>
@@ -325,6 +337,7 @@ public sealed partial class WriteAheadLog : IDisposable
         var installs = _checkpoints.Installs;
         if (!TryGetEpoch(startLsn, out var epoch))
             throw new ArgumentException($"LSN {startLsn} is not in the log (up to {LastLsn})", nameof(startLsn));
+        Spill(); // the files must stay usable if the journal is lost
         long mark;
         lock (_gate)
             mark = _appendedBytes;
@@ -382,9 +395,11 @@ public sealed partial class WriteAheadLog : IDisposable
         if (_disposed)
             return;
         using var only = EnterAppender();
-        _disposed = true;
+        using var noSpill = _spilling.EnterScope();
         try
         {
+            if (Status != WalStatus.Broken)
+                Spill();
             if (Status != WalStatus.Broken && !_markedClosed && _active.Fits(0))
                 SegmentFiles.WriteMark(_file, _active, BatchFrameKind.Close);
         }
@@ -394,6 +409,7 @@ public sealed partial class WriteAheadLog : IDisposable
         }
         finally
         {
+            _disposed = true;
             _file.Dispose();
         }
     }

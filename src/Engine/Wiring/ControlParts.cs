@@ -4,6 +4,7 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Joining;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Routing;
 
@@ -12,11 +13,11 @@ namespace GrainDb.Engine.Wiring;
 /// <summary>A node's view of the catalog, its elections, and its way to the leaders of ranges.</summary>
 internal sealed class ControlParts
 {
-    public ControlParts(NodeEnvironment host, ReplicaParts replicas)
+    public ControlParts(NodeEnvironment host, ReplicaParts replicas, Mailbox mail)
     {
         var (nodes, leaders, options, time) = (host.Nodes, replicas.Leaders, host.Control, host.Time);
         Finder = new(nodes, leaders, options, time);
-        Routes = new(nodes, leaders, Finder, options, time);
+        Routes = new(nodes, leaders, Finder, mail, options, time);
         File = new(host.Settings, replicas.Storage, time, host.Log<CatalogFile>());
         View = new(File, Routes, nodes, host.Clock, time, host.Log<RangeRouter>())
         {

@@ -3,7 +3,9 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Leasing;
 using GrainDb.Engine.Loops;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Storage;
 
 namespace GrainDb.Engine.Wiring;
 
@@ -17,8 +19,12 @@ internal sealed class Node : IDisposable
     {
         // Leaders report to recovery, and recovery calls leaders. No leader exists before the constructor has ended.
         Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
-        Replicas = new(host, host.Taps.Recovery(Reports));
-        Control = new(host, Replicas);
+        var desk = new LetterDesk(this, host.Nodes, host.Log<LetterDesk>());
+        Mail = new(
+            new(host.Settings.Name, host.Carrier, desk, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)
+        );
+        Replicas = new(host, host.Taps.Recovery(Reports), Mail);
+        Control = new(host, Replicas, Mail);
         Reads = new(host.Nodes, Replicas.Strong, Control.View);
         Requests = new(host, Replicas, Control, Reads);
         Queries = new(host, Replicas, Control, Requests);
@@ -27,12 +33,20 @@ internal sealed class Node : IDisposable
         Maintenance = new(host, Replicas, Control);
 
         Endpoint = new(host, Replicas, Repairs.Filling);
-        Acceptors = new(host.Nodes, Replicas.Strong, Control.View, host.Time);
+        Acceptors = new(host.Nodes, Replicas.Strong, Replicas.Turns, Control.View, host.Time);
 
         IJob[] jobs = [Control.KeyspaceJob, .. Moves.Jobs, .. Repairs.Jobs];
         Loops =
         [
             new LeaderTicks(Replicas.Strong, host.Replication, host.Time, host.Log<LeaderTicks>()),
+            new JournalUpkeep(
+                Replicas.Storage,
+                Replicas.Turns,
+                host.Scheduler,
+                host.Secrets,
+                host.Time,
+                host.Log<JournalUpkeep>()
+            ),
             new TransactionRecoveries(
                 Reports,
                 Requests.Recovery,
@@ -57,6 +71,8 @@ internal sealed class Node : IDisposable
     }
 
     public RecoveryReports Reports { get; }
+
+    public Mailbox Mail { get; }
 
     public ReplicaParts Replicas { get; }
 

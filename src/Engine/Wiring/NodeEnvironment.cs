@@ -1,4 +1,5 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
@@ -38,6 +39,8 @@ internal sealed record NodeEnvironment
 
     /// <summary>Carries the messages of a range's leader to its other replicas.</summary>
     public required Func<RangeId, IReplicaTransport> TransportOf { get; init; }
+
+    public required IEnvelopeCarrier Carrier { get; init; }
 
     /// <summary>Makes the way to the coordinators of interactive transactions, which the host keeps.</summary>
     public required Func<TransactionRegions, ICoordinators> CoordinatorsOf { get; init; }

@@ -2,9 +2,11 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wal.Journals;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Wiring;
@@ -14,10 +16,11 @@ internal sealed class ReplicaParts
 {
     private long _runFailures;
 
-    public ReplicaParts(NodeEnvironment host, ITransactionRecovery recovery)
+    public ReplicaParts(NodeEnvironment host, ITransactionRecovery recovery, Mailbox mail)
     {
         var (node, scheduler, time, logger) = (host.Settings, host.Scheduler, host.Time, host.Log<NodeStorage>());
-        Storage = new(node, host.Storage, host.Files, host.Nodes.NewId, logger);
+        Storage = new(node, host.Storage, host.Bounds.Journal, host.Files, host.Nodes.NewId, logger);
+        Turns = new(Storage.Journal, scheduler.Schedule, scheduler.GiveWay);
         Memory = new(node.Name, host.Storage.MemoryBudgetBytes);
         Runs = new(Memory, scheduler.Schedule)
         {
@@ -29,7 +32,7 @@ internal sealed class ReplicaParts
             Failed = exception => TellRunFailure(logger, exception),
             Blocking = scheduler.Block,
         };
-        Opener = new(node, host.Storage, host.Bounds, Storage, host.Clock, Memory, Runs, logger);
+        Opener = new(node, host.Storage, host.Bounds, Storage, host.Clock, Memory, Runs, Turns, logger);
         Copies = new(node, Storage, time, host.Log<DiskWatch>());
 
         var loading = new StateLoading(scheduler, time, host.Log<StateLoading>());
@@ -39,7 +42,7 @@ internal sealed class ReplicaParts
             Opener,
             host.Nodes,
             Local,
-            host.TransportOf,
+            range => new PostedReplicas(range, host.TransportOf(range), mail),
             loading,
             host.Replication,
             recovery,
@@ -53,6 +56,8 @@ internal sealed class ReplicaParts
     }
 
     public NodeStorage Storage { get; }
+
+    public WriteTurns Turns { get; }
 
     public MemoryGuard Memory { get; }
 

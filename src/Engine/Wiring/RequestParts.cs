@@ -104,6 +104,8 @@ internal sealed class RequestParts : IDisposable
             Node = host.Settings.Name,
             MaxValueBytes = host.Settings.MaxValueBytes,
             IsLedHere = range => leaders.FindLeader(range) is not null,
+            EvaluatingRoutesOf = keyspace =>
+                view.Current is { HasOnlyNewNodes: true } known ? known.FindActive(keyspace) : null,
             AnchorRank = Regions.AnchorRank,
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,

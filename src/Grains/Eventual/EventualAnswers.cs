@@ -1,7 +1,6 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Eventual;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Eventual;
@@ -11,11 +10,8 @@ namespace GrainDb.Grains.Eventual;
 /// </summary>
 internal sealed class EventualAnswers(EventualHost host)
 {
-    public async Task<MergeAnswer> MergeAsync(RangeId partition, MergeRequest request) =>
-        await host.FindAsync(partition, request.Replica) is { } replica ? await replica.MergeAsync(request)
-        : host.LacksRoom(partition)
-            ? new(EventualOutcome.Unable, "its node has no memory to load it") { Memory = MemoryLevel.Exhausted }
-        : new(EventualOutcome.UnknownReplica, "");
+    public Task<MergeAnswer> MergeAsync(RangeId partition, MergeRequest request) =>
+        host.MergeAsync(partition, request).AsTask();
 
     public async Task<StateAnswer> ReadAsync(RangeId partition, StateRequest request) =>
         await host.FindAsync(partition, request.Replica) is { } replica

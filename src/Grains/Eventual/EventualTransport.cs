@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Mail;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
@@ -18,6 +19,7 @@ internal sealed class EventualTransport(
     NodeOptions node,
     EventualAnswers answers,
     NodeHints hints,
+    Mailbox mail,
     IGrainFactory grains,
     LiveNodes live,
     StorageOptions storage,
@@ -154,7 +156,11 @@ internal sealed class EventualTransport(
 
     private MergeLane LaneTo(RangeId partition, string to) =>
         _lanes.GetOrAdd((partition, to), _ => new MergeLane(
-            request => MergeNowAsync(partition, to, request),
+            request =>
+                mail.To(to)
+                    .AskReplicaAsync(partition, request, (Own: this, partition, to), static (way, merge) =>
+                        way.Own.MergeNowAsync(way.partition, way.to, merge)
+                    ),
             PoolScheduler.Instance.Schedule,
             _rooms.GetOrAdd(to, _ => new MergeRoom(Math.Min(options.MaxWaitingBytes, storage.TransitBytes))),
             options.MaxBatchBytes

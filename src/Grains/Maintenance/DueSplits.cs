@@ -124,14 +124,16 @@ internal sealed class DueSplits(
             meta.Current is not { } snapshot
             || snapshot.FindRange(leader.Range) is not { } range
             || snapshot.FindActive(range.Keyspace) is null
-            || SystemNames.HasOwnData(range.Keyspace)
+            || (SystemNames.HasOwnData(range.Keyspace) && RangeSplits.SagaCuts(snapshot, range) is [])
         )
             return;
 
         try
         {
             DueSplitsLog.Splitting(Logger, leader.Range, why);
-            await splits.SplitAsync(leader, key, stopping).WaitAsync(stopping);
+            await splits
+                .SplitAsync(leader, SystemNames.HasOwnData(range.Keyspace) ? null : key, stopping)
+                .WaitAsync(stopping);
             _busySince.Remove(leader.Range);
         }
         catch (Exception exception)

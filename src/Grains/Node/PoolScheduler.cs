@@ -16,4 +16,8 @@ internal sealed class PoolScheduler : IScheduler
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     public void Block(Action work) => DiskThreads.OfProcess.Run(work);
+
+    public void Post(Action work) => Schedule(work);
+
+    public void GiveWay() => Thread.Yield();
 }

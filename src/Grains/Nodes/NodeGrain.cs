@@ -3,6 +3,7 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
@@ -11,8 +12,6 @@ using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
-using GrainDb.Grains.Sagas;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -40,7 +39,7 @@ internal sealed class NodeGrain(
     NodeEndpoint replicas,
     LeaderMemories memories,
     AcceptorCalls calls,
-    ArrivingAppends arriving,
+    Mailbox mail,
     NodeHints hints,
     ConflictSearch conflicts,
     FailoverSurveys surveys,
@@ -49,11 +48,10 @@ internal sealed class NodeGrain(
     ClockWatch clocks,
     OpenTransactions transactions,
     RunningCommits commits,
-    RunningSagas sagas,
     HealthMonitor health,
     CatalogFile catalog,
     CatalogCache meta
-) : Grain, INodeGrain
+) : Grain, INodeGrain, IMailGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
@@ -90,12 +88,13 @@ internal sealed class NodeGrain(
     public Task<bool> CoordinatesAsync(TransactionId transaction) =>
         Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
 
-    public Task<bool> RunsSagaAsync(string id) => Task.FromResult(sagas.Contains(id));
+    /// <summary>Only nodes of 0.3.0 ask. They then choose a node for the saga themselves.</summary>
+    public Task<bool> RunsSagaAsync(string id) => Task.FromResult(false);
 
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
         Task.FromResult(calls.Heartbeat(heartbeats));
 
-    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => arriving.AppendAsync(appends);
+    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => calls.AppendAllAsync(appends);
 
     public Task<HintAnswer> StoreHintAsync(Hint hint) => hints.StoreAsync(hint);
 
@@ -132,4 +131,10 @@ internal sealed class NodeGrain(
 
     public Task<byte[]?> CopyCatalogAsync(Timestamp above) =>
         meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
+
+    public Task DeliverAsync(Envelope envelope)
+    {
+        mail.Receive(envelope);
+        return Task.CompletedTask;
+    }
 }

@@ -8,7 +8,7 @@ using Orleans.Runtime.GrainDirectory;
 namespace GrainDb.Grains.Placement;
 
 /// <summary>
-/// Finds the activation of a saga or a transaction without the grain directory, whose part on a silent node answers
+/// Finds the activation of a transaction without the grain directory, whose part on a silent node answers
 /// nothing until that node is declared dead. It asks the nodes, and puts what it finds into the directory's cache.
 /// Orleans looks there first, so the next call goes straight to the activation.
 /// </summary>

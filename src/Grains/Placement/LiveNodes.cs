@@ -110,7 +110,13 @@ internal sealed class LiveNodes(IClusterMembershipService membership, RemoteNode
             && ReferenceEquals(view.Excluded, excluded)
         )
             return view;
+        return Rebuild();
+    }
 
+    /// <summary>Apart from <see cref="Current"/>, which must not allocate its closures.</summary>
+    private View Rebuild()
+    {
+        var (snapshot, others, excluded) = (membership.CurrentSnapshot, remote?.All, Volatile.Read(ref _excluded));
         var silos = snapshot
             .Members.Values.Where(member =>
                 member.Status == SiloStatus.Active && !excluded.Contains(member.SiloAddress)

@@ -16,7 +16,7 @@ internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
     private static readonly GrainType LeaderType = GrainType.Create(GrainTypes.Leader);
     private static readonly GrainType EventualReplicaType = GrainType.Create(GrainTypes.EventualReplica);
     private static readonly GrainType NodeType = GrainType.Create(GrainTypes.Node);
-    private static readonly GrainType StandInType = GrainType.Create(GrainTypes.SagaStandIn);
+    private static readonly GrainType SagaType = GrainType.Create(GrainTypes.SagaActivation);
 
     /// <summary>The node that the grain cannot leave; null when it may be anywhere.</summary>
     /// <exception cref="FormatException">Its key is none of its type.</exception>
@@ -25,8 +25,8 @@ internal sealed class PinnedGrainDirectory(LiveNodes nodes) : IGrainDirectory
         var key = grain.Key.ToString()!;
         if (grain.Type == NodeType)
             return key;
-        if (grain.Type == StandInType)
-            return StandInKey.Parse(key).Node;
+        if (grain.Type == SagaType)
+            return SagaPlace.Parse(key).Node;
         return grain.Type == ReplicaType || grain.Type == LeaderType || grain.Type == EventualReplicaType
             ? ReplicaKey.Parse(key).Node
             : null;

@@ -2,7 +2,6 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -23,9 +22,7 @@ namespace GrainDb.Grains.Ranges;
 [Reentrant]
 [KeepAlive]
 [Immovable]
-internal sealed class ReplicaGrain(NodeOptions node, AcceptorCalls calls, ArrivingAppends appends, ReplicaReads reads)
-    : Grain,
-        IReplicaGrain
+internal sealed class ReplicaGrain(NodeOptions node, AcceptorCalls calls, ReplicaReads reads) : Grain, IReplicaGrain
 {
     private RangeId _range;
 
@@ -38,7 +35,7 @@ internal sealed class ReplicaGrain(NodeOptions node, AcceptorCalls calls, Arrivi
             : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
     }
 
-    public Task<AppendAnswer> AppendAsync(AppendRequest request) => appends.AppendAsync(_range, request).AsTask();
+    public Task<AppendAnswer> AppendAsync(AppendRequest request) => calls.AppendAsync(_range, request).AsTask();
 
     public Task<PromiseAnswer> PromiseAsync(PromiseRequest request) => calls.PromiseAsync(_range, request);
 

@@ -12,11 +12,9 @@ namespace GrainDb.Grains.Replicas;
 /// <summary>
 /// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.
 /// </summary>
-internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, TimeProvider time)
+internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
 {
     private readonly ConcurrentDictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
-
-    private readonly ConcurrentDictionary<string, SharedAppends> _appends = new(StringComparer.Ordinal);
 
     private IGrainFactory Grains => grains;
 
@@ -36,15 +34,6 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, Tim
         );
     }
 
-    /// <summary>Null if the node is down.</summary>
-    private SharedAppends? AppendsTo(string node) =>
-        live.Find(node) is not null
-            ? _appends.GetOrAdd(node, static (name, self) => self.NewAppends(name), this)
-            : null;
-
-    private SharedAppends NewAppends(string node) =>
-        new(grains.GetGrain<INodeGrain>(node).AppendAsync, Math.Max(1, Environment.ProcessorCount / 2), time);
-
     private sealed class OfRange(ReplicaTransport transport, RangeId range) : IReplicaTransport
     {
         /// <summary>By node; making a reference to a grain costs as much as a short call.</summary>
@@ -53,15 +42,10 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live, Tim
         public Task<PromiseAnswer?> PromiseAsync(ReplicaDescriptor to, PromiseRequest request) =>
             CallAsync(to, request, static (grain, message) => grain.PromiseAsync(message));
 
-        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request)
-        {
-            if (request.Records.IsEmpty)
-                return transport.HeartbeatsTo(to.Node).SendAsync(range, request);
-            return transport.AppendsTo(to.Node)?.SendAsync(new(range, request), AloneAsync) ?? AloneAsync();
-
-            Task<AppendAnswer?> AloneAsync() =>
-                CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
-        }
+        public Task<AppendAnswer?> AppendAsync(ReplicaDescriptor to, AppendRequest request) =>
+            request.Records.IsEmpty
+                ? transport.HeartbeatsTo(to.Node).SendAsync(range, request)
+                : CallAsync(to, request, static (grain, message) => grain.AppendAsync(message));
 
         public Task<FetchAnswer?> FetchAsync(ReplicaDescriptor to, FetchRequest request) =>
             CallAsync(to, request, static (grain, message) => grain.FetchAsync(message));

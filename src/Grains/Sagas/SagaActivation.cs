@@ -2,6 +2,7 @@ using System.Text.Json;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
+using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
@@ -9,6 +10,9 @@ using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
 
 namespace GrainDb.Grains.Sagas;
 
@@ -18,8 +22,18 @@ namespace GrainDb.Grains.Sagas;
 /// <see cref="SagaSupervisor"/> wakes it when something is due. The grain is reentrant, because requests must not wait
 /// for service calls. The driver allows for that. Another activation may append to the same log, so an answer that
 /// appends nothing rests on a look at the log's end.
+/// <para>
+/// It is pinned to the node that leads the log's range. After a change of leader it finishes the calls that are under
+/// way, begins no new ones, and leaves.
+/// </para>
 /// </summary>
-internal abstract class SagaActivation(
+[RingPlacement]
+[GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
+[GrainType(GrainTypes.SagaActivation)]
+[Reentrant]
+[Immovable]
+internal sealed class SagaActivation(
+    SagaRoutes routes,
     SagaLog log,
     SagaDefinitions definitions,
     SagaCalls calls,
@@ -27,7 +41,7 @@ internal abstract class SagaActivation(
     MemoryGuard memory,
     IHostApplicationLifetime host,
     DatabaseTime time,
-    ILogger logger
+    ILogger<SagaGrain> logger
 ) : Grain, ISagaGrain, IDisposable
 {
     /// <summary>An activation with nothing to do for longer than this ends.</summary>
@@ -38,6 +52,9 @@ internal abstract class SagaActivation(
     /// <summary>How long until an unusable log is read again. A person must act first.</summary>
     private static readonly TimeSpan UnusablePause = TimeSpan.FromMinutes(5);
 
+    /// <summary>How often a request that waits checks that the saga still runs here.</summary>
+    private static readonly TimeSpan PlaceRound = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan ShortestTimer = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan LongestTimer = TimeSpan.FromMinutes(5);
 
@@ -46,21 +63,18 @@ internal abstract class SagaActivation(
 
     // The steps that the last read of the log showed without an outcome, until this activation has called them.
     private readonly HashSet<string> _foundOpen = [];
+
     private CancellationToken _stopped;
     private SagaDriver _driver = null!;
     private IGrainTimer? _timer;
     private bool _hasBegun;
     private bool _isDriving;
     private bool _hasWork;
-    private bool _isRetired;
     private int _requests;
     private Failure? _unusable;
     private Timestamp _failedOverAt;
 
-    protected abstract string Id { get; }
-
-    /// <summary>After so long a request that waits gets the saga as it is.</summary>
-    protected virtual TimeSpan LongestWait => TimeSpan.MaxValue;
+    private string Id => field ??= SagaPlace.Parse(this.GetPrimaryKeyString()).Saga;
 
     private DateTimeOffset Now => time.GetUtcNow();
 
@@ -86,7 +100,7 @@ internal abstract class SagaActivation(
         ServeAsync(() => BeginAsync(start, timeout));
 
     public Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken) =>
-        ServeAsync(() => WatchAsync(rows, wait < LongestWait ? wait : LongestWait, cancellationToken));
+        ServeAsync(() => WatchAsync(rows, wait, cancellationToken));
 
     public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) =>
         ServeAsync(() => ObeyAsync(command, idempotency, timeout));
@@ -103,16 +117,6 @@ internal abstract class SagaActivation(
         return Task.CompletedTask;
     }
 
-    /// <summary>Called when the log has been read or appended to.</summary>
-    protected virtual void OnLogSeen() { }
-
-    /// <summary>Ends the activation after its requests, whatever the saga has to do.</summary>
-    protected void Retire()
-    {
-        _isRetired = true;
-        Drive();
-    }
-
     /// <summary>
     /// Orleans holds new calls back while an activation ends, and it ends only after the running ones. So it must not
     /// begin to end during a request.
@@ -122,7 +126,7 @@ internal abstract class SagaActivation(
         _requests++;
         try
         {
-            return await serve();
+            return routes.CheckPlace(Id) is { } elsewhere ? SagaAnswer.Failed(elsewhere) : await serve();
         }
         finally
         {
@@ -185,7 +189,7 @@ internal abstract class SagaActivation(
             _watchers.Add(watcher);
             DelayDeactivation(left);
             await watcher
-                .Task.WaitAsync(left, time, ending.Token)
+                .Task.WaitAsync(budget.AtMost(PlaceRound), time, ending.Token)
                 .ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );
@@ -198,6 +202,8 @@ internal abstract class SagaActivation(
                         "this node is stopping; the saga continues on another node"
                     )
                 ); // a waiting call would delay the stop
+            if (_driver.State is { End: null } && routes.CheckPlace(Id) is { } elsewhere)
+                return SagaAnswer.Failed(elsewhere);
         }
 
         return _driver.State is { End: null } last && last.Rows <= rows
@@ -346,6 +352,9 @@ internal abstract class SagaActivation(
             while (_hasWork && !_stopping.IsCancellationRequested)
             {
                 _hasWork = false;
+                _driver.IsDisplaced = routes.CheckPlace(Id) is not null;
+                if (_driver.State is null && TryLeave())
+                    return;
                 NoteFailover();
                 foreach (var effect in _driver.Next(Now))
                     await PerformAsync(effect);
@@ -387,9 +396,33 @@ internal abstract class SagaActivation(
                 _hasWork = true; // other work may be due
                 break;
             case SagaEffect.Wait wait:
-                SetTimer(wait.Until);
+
+                if (!TryLeave())
+                    SetTimer(wait.Until);
                 break;
         }
+    }
+
+    /// <summary>
+    /// Ends the activation if another node leads, and nothing is under way here. A wait that ends at once makes the
+    /// successor look at the log's end. If that call fails, the supervisor wakes the saga.
+    /// </summary>
+    private bool TryLeave()
+    {
+        if (_requests > 0 || _hasWork || !_driver.MayLeave)
+            return false;
+        DeactivateOnIdle();
+        if (_driver.State is { Id: var id })
+            Task.Run(() =>
+                    routes.CallAsync(
+                        id,
+                        next => next.WaitAsync(int.MaxValue, TimeSpan.Zero, CancellationToken.None),
+                        new(time, LogTimeout),
+                        CancellationToken.None
+                    )
+                )
+                .Ignore();
+        return true;
     }
 
     private async Task LoadAsync()
@@ -450,6 +483,7 @@ internal abstract class SagaActivation(
     {
         var (step, state) = (call.Step.Step, _driver.State!);
         DelayDeactivation((2 * step.Timeout) + LogTimeout);
+
         try
         {
             var result = await (
@@ -459,18 +493,18 @@ internal abstract class SagaActivation(
             );
             _foundOpen.Remove(step.Name);
             _driver.Answered(call, result);
-            Drive();
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
             // The next activation repeats the call with the same key.
             _stopped.ThrowIfCancellationRequested();
         }
+
+        Drive();
     }
 
     private void NotifyWatchers()
     {
-        OnLogSeen();
         foreach (var watcher in _watchers)
             watcher.TrySetResult();
     }
@@ -480,10 +514,7 @@ internal abstract class SagaActivation(
         var left = until - Now;
         _timer?.Dispose();
         _timer = null;
-        if (
-            _requests == 0
-            && (_isRetired || (_driver.IsIdle && _unusable is null && (left is null || left > IdleLimit)))
-        )
+        if (_requests == 0 && _driver.IsIdle && _unusable is null && (left is null || left > IdleLimit))
         {
             DeactivateOnIdle();
             return;

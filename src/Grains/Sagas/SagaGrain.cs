@@ -1,44 +1,70 @@
-using GrainDb.Engine.Life;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
+using GrainDb.Interfaces.Sagas;
+using GrainDb.Interfaces.Transactions;
 using Orleans.Concurrency;
 using Orleans.Placement;
 
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// A saga's own grain, which the grain directory knows by the saga's id. Orleans chooses it over the stand-in because
-/// its name matches the interface's.
+/// The address of a saga by its id alone, for Orleans clients and for clusters with nodes of 0.3.0. It forwards each
+/// call to a <see cref="SagaActivation"/>. Orleans chooses it over that one because its name matches the interface's.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Saga)]
 [Reentrant]
 [Immovable]
-internal sealed class SagaGrain(
-    RunningSagas running,
-    SagaLog log,
-    SagaDefinitions definitions,
-    SagaCalls calls,
-    SagaHomes homes,
-    MemoryGuard memory,
-    IHostApplicationLifetime host,
-    DatabaseTime time,
-    ILogger<SagaGrain> logger
-) : SagaActivation(log, definitions, calls, homes, memory, host, time, logger)
+internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, ISagaGrain
 {
-    protected override string Id => this.GetPrimaryKeyString();
+    /// <summary>What a call may take beyond its wait.</summary>
+    private static readonly TimeSpan WayTimeout = TimeSpan.FromSeconds(10);
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken)
-    {
-        running.Add(Id);
-        return base.OnActivateAsync(cancellationToken);
-    }
+    private int _requests;
 
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    public Task PingAsync() => Task.CompletedTask;
+
+    public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) =>
+        ForwardAsync(saga => saga.StartAsync(start, timeout), timeout, CancellationToken.None);
+
+    public Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken) =>
+        ForwardAsync(saga => saga.WaitAsync(rows, wait, cancellationToken), wait + WayTimeout, cancellationToken);
+
+    public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) =>
+        ForwardAsync(saga => saga.ActAsync(command, idempotency, timeout), timeout, CancellationToken.None);
+
+    public Task WakeAsync() =>
+        routes.LeadToLeaders
+            ? WaitAsync(0, TimeSpan.Zero, CancellationToken.None)
+            : routes.Here(this.GetPrimaryKeyString()).WakeAsync();
+
+    /// <summary>Beside nodes of 0.3.0 this grain's place is the saga's, so it stays until the saga has ended.</summary>
+    private async Task<SagaAnswer> ForwardAsync(
+        Func<ISagaGrain, Task<SagaAnswer>> ask,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
-        running.Remove(Id);
-        return base.OnDeactivateAsync(reason, cancellationToken);
+        var (id, answer) = (this.GetPrimaryKeyString(), default(SagaAnswer));
+        _requests++;
+        try
+        {
+            return answer = await (
+                routes.LeadToLeaders
+                    ? routes.CallAsync(id, ask, new TimeBudget(time, timeout), cancellationToken)
+                    : ask(routes.Here(id))
+            );
+        }
+        finally
+        {
+            if (
+                --_requests == 0
+                && (
+                    routes.LeadToLeaders
+                    || answer is { Saga.Summary.HasEnded: true } or { Failure.Code: ErrorCode.SagaNotFound }
+                )
+            )
+                DeactivateOnIdle();
+        }
     }
 }

@@ -21,7 +21,7 @@ internal static class SagaParts
         services.AddSingleton<CallRecords>();
         services.AddSingleton<TransactionRecords>();
         services.AddSingleton<SagaList>();
-        services.AddSingleton<RunningSagas>();
+
         services.AddSingleton<SagaRoutes>();
         services.AddSingleton<ISagaStore, SagaStore>();
         services.AddPart<SagaSupervisor>();

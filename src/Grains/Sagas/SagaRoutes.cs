@@ -1,68 +1,98 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Routing;
+using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Sagas;
 
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// Calls a saga's grain, or its stand-in while a silent node keeps that grain from answering
-/// (docs/adr/0034-around-silent-nodes.md).
+/// Takes calls to a saga's activation, which lives on the node that leads the range of its log. So a saga needs no
+/// entry in the grain directory, and its appends are local.
 /// </summary>
 internal sealed class SagaRoutes(
     NodeOptions node,
     SagaHomes homes,
+    CatalogCache catalog,
+    LocalRanges local,
+    LeaderRoutes leaders,
+    RangeRouter router,
     GrainSearch search,
-    HealthMonitor health,
-    LiveNodes live,
     IGrainFactory grains,
     TimeProvider time
 )
 {
-    /// <summary>
-    /// Sends a call once. Orleans cannot take back a call that waits for the directory, so one without effect finds the
-    /// way first.
-    /// </summary>
-    /// <exception cref="TimeoutException">
-    /// The time is up, or the grain that got the call has stopped answering. Another call finds another way.
-    /// </exception>
-    public async Task<SagaAnswer> CallAsync(
+    /// <summary>False beside nodes of 0.3.0, which find a saga through the grain directory.</summary>
+    public bool LeadToLeaders => catalog.Current is { HasOnlyNewNodes: true };
+
+    public ISagaGrain Here(string id) => On(node.Name, id);
+
+    /// <summary>For the node that leads the saga's range.</summary>
+    public Task WakeAsync(string id) => (LeadToLeaders ? Here(id) : grains.GetGrain<ISagaGrain>(id)).WakeAsync();
+
+    /// <summary>The refusal of a saga that must run on another node; otherwise null.</summary>
+    public Failure? CheckPlace(string id) =>
+        LeadToLeaders && RangeOf(catalog.Current!, id) is { } range && local.Find(range.Id) is null
+            ? NotLed.On(range.Id, node.Name, campaign: null)
+            : null;
+
+    /// <summary>Sends a call. It is repeated only while it certainly has had no effect.</summary>
+    public Task<SagaAnswer> CallAsync(
         string id,
         Func<ISagaGrain, Task<SagaAnswer>> ask,
         TimeBudget budget,
         CancellationToken cancellationToken
-    )
-    {
-        var own = grains.GetGrain<ISagaGrain>(id);
-        if (homes.NodeFor(own.GetGrainId()) is not null)
-            return await ask(own).WaitAsync(budget.Left, time, cancellationToken);
+    ) =>
+        LeadToLeaders
+            ? router
+                .RunAsync(
+                    RequestKind.Step,
+                    view => AttemptAsync(view, id, ask),
+                    budget.Left,
+                    cancellationToken,
+                    view => [RangeOf(view, id)]
+                )
+                .AsTask()
+            : ask(grains.GetGrain<ISagaGrain>(id)).WaitAsync(budget.Left, time, cancellationToken);
 
-        var grain = await FindAsync(id, own).WaitAsync(budget.Left, time, cancellationToken);
-        var call = ask(grain).WaitAsync(budget.Left, time, cancellationToken);
-        return await search.WatchAsync(call, async () => (await FindAsync(id, own)).Equals(grain))
-            ? await call
-            : throw new TimeoutException($"the node of saga {id} does not answer");
-    }
+    private ValueTask<SagaAnswer> AttemptAsync(
+        CatalogSnapshot view,
+        string id,
+        Func<ISagaGrain, Task<SagaAnswer>> ask
+    ) =>
+        RangeOf(view, id) is not { } range ? new(SagaAnswer.Failed(SagaRows.NotCreated(homes.KeyspaceOf(id))))
+        : local.Find(range.Id) is not null ? new(ask(Here(id)))
+        : leaders
+            .FindRemote(range.Id, range)
+            .AskNodeAsync(ask, (name, call, _) => WatchAsync(range, name, call(On(name, id))));
 
-    private async Task<ISagaGrain> FindAsync(string id, ISagaGrain own)
+    /// <summary>Many calls wait on purpose, so silence counts only while a node is suspected.</summary>
+    private async ValueTask<SagaAnswer> WatchAsync(RangeDescriptor range, string name, Task<SagaAnswer> call)
     {
-        var grain = own.GetGrainId();
-        if (
-            !await search.IsHeldUpAsync(own.PingAsync())
-            || await search.FindAsync(grain, (name, other) =>
-                health.UnlessSuspectedAsync(name, other.RunsSagaAsync(id))
+        var began = time.GetTimestamp();
+        try
+        {
+            return await search.WatchAsync(call, () =>
+                Task.FromResult(!leaders.Finder.IsReplaced(range.Id, range, name, time.GetElapsedTime(began)))
             )
-        )
-            return own;
-
-        // Nodes that suspect the same node choose the same stand-in.
-        var hosts = live.Names()
-            .Where(name => !live.IsRemote(name) && health.View.CanLead(name) && !health.View[name].IsSuspected)
-            .Order(StringComparer.Ordinal)
-            .DefaultIfEmpty(node.Name)
-            .ToList();
-        return grains.GetGrain<ISagaGrain>(
-            new StandInKey(id, hosts[(int)(grain.GetUniformHashCode() % (uint)hosts.Count)]).ToGrainId()
-        );
+                ? await call
+                : throw new LeaderReplacedException(range.Id);
+        }
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        {
+            leaders.Finder.NoteSilence(range, name);
+            throw;
+        }
     }
+
+    private RangeDescriptor? RangeOf(CatalogSnapshot view, string id) =>
+        view.FindActive(homes.KeyspaceOf(id))?.Find([(byte)SagaKeys.BucketOf(id)]);
+
+    private ISagaGrain On(string name, string id) => grains.GetGrain<ISagaGrain>(new SagaPlace(id, name).ToGrainId());
 }

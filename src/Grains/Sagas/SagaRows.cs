@@ -86,6 +86,6 @@ internal sealed class SagaRows(CatalogCache meta, RangeRouter router, TimeProvid
                 }
             );
 
-    private static Failure NotCreated(string keyspace) =>
+    public static Failure NotCreated(string keyspace) =>
         Failure.NotApplied(ErrorCode.Unavailable, $"keyspace {keyspace} is being created");
 }

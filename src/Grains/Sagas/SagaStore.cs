@@ -294,7 +294,7 @@ internal sealed class SagaStore(
             var answer = await routes.CallAsync(
                 id,
                 grain => grain.WaitAsync(rows, waiting.Left, cancellationToken),
-                new TimeBudget(time, LongestWait * 3),
+                new TimeBudget(time, waiting.Left + LongestWait),
                 cancellationToken
             );
             if (answer.Failure is null or { Code: ErrorCode.SagaNotFound })

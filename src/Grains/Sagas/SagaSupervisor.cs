@@ -9,7 +9,6 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
-using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Sagas;
@@ -25,7 +24,7 @@ internal sealed class SagaSupervisor(
     LocalRanges local,
     LiveNodes live,
     SagaDefinitions definitions,
-    IGrainFactory grains,
+    SagaRoutes routes,
     DatabaseTime time,
     ILogger<SagaSupervisor> logger
 ) : BackgroundLoop(time, logger)
@@ -218,7 +217,7 @@ internal sealed class SagaSupervisor(
     {
         try
         {
-            await grains.GetGrain<ISagaGrain>(saga).WakeAsync();
+            await routes.WakeAsync(saga);
         }
         catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
         {

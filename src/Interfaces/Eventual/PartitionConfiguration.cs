@@ -33,7 +33,7 @@ public sealed record PartitionConfiguration(
     public bool IsJoint => Incoming.Length > 0;
 
     /// <summary>All old and new replicas, each once.</summary>
-    public IReadOnlyList<ReplicaDescriptor> All => [.. Members.Union(Incoming)];
+    public IReadOnlyList<ReplicaDescriptor> All => IsJoint ? Members.Union(Incoming).ToArray() : Members;
 
     /// <summary>Whether a replica is one of them.</summary>
     public bool Contains(Guid replica) =>

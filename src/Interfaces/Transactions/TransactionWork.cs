@@ -52,6 +52,13 @@ public sealed record TransactionWork
     /// </summary>
     [Id(7)]
     public IdempotencyStamp? Idempotency { get; init; }
+
+    /// <summary>
+    /// What the range must evaluate itself; null if the coordinator has read a snapshot. With it, newer versions are no
+    /// conflict. Nodes before 0.4.0 would ignore it, and must not get it.
+    /// </summary>
+    [Id(8)]
+    internal TransactPart? Part { get; init; }
 }
 
 /// <summary>
@@ -87,6 +94,14 @@ public sealed record PrepareResult : IFailable<PrepareResult>
     [Id(2)]
     public IdempotencyRecord? Repeated { get; init; }
 
+    /// <summary>What the range has evaluated; null if it was not asked to, or had prepared before.</summary>
+    [Id(3)]
+    internal TransactResult? Found { get; init; }
+
+    /// <summary>The earliest expiry among the values that it has evaluated; zero for none.</summary>
+    [Id(4)]
+    internal Timestamp ExpiresAt { get; init; }
+
     /// <summary>A failed prepare.</summary>
     public static PrepareResult Failed(Failure failure) => new() { Failure = failure };
 }
@@ -112,6 +127,10 @@ public sealed record RangeCommit(
     [Id(3)]
     public Timestamp Before { get; init; }
 
+    /// <summary>The results of the other ranges, if the anchor must store the whole answer; otherwise null.</summary>
+    [Id(4)]
+    internal TransactResult? Found { get; init; }
+
     /// <summary>The commit of a transaction that touches no other range.</summary>
     public static RangeCommit Alone(TransactionWork work) => new(work, [], Timestamp.Zero);
 }
@@ -131,6 +150,10 @@ public sealed record RangeCommitResult : IFailable<RangeCommitResult>
     /// <summary>Set when the same request took effect earlier: its result.</summary>
     [Id(2)]
     public IdempotencyRecord? Repeated { get; init; }
+
+    /// <summary>What the range has evaluated; null if it was not asked to, or had committed before.</summary>
+    [Id(3)]
+    internal TransactResult? Found { get; init; }
 
     /// <summary>A failed commit.</summary>
     public static RangeCommitResult Failed(Failure failure) => new() { Failure = failure };

@@ -1,5 +1,7 @@
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
+using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Exit;
 
@@ -16,7 +18,7 @@ public static class WalTool
 
     /// <summary>Returns <see cref="ExitCode.Failed"/> if the log is damaged.</summary>
     public static int Verify(string directory, TextWriter output) =>
-        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output, FindDamagedRuns) == 0
+        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output, FindDamagedRuns, NeedsJournal) == 0
             ? ExitCode.Success
             : ExitCode.Failed;
 
@@ -36,4 +38,16 @@ public static class WalTool
         Directory.Exists(directory)
             ? directory
             : throw new StartRefusedException($"wal: there is no directory '{directory}'");
+
+    private static bool NeedsJournal(string node)
+    {
+        try
+        {
+            return ReplicaManifest.Load(new NativeFileSystem(), node).HasJournal;
+        }
+        catch (Exception exception) when (exception is WalCorruptionException or NodeStartException)
+        {
+            return false; // the logs can be checked without a manifest
+        }
+    }
 }

@@ -18,6 +18,10 @@ public sealed class IdleKeyspaceTests
         var hits = await saved.Cluster.CreateEventualAsync("hits", ConflictPolicy.Counter, replicas: 2);
         string? since = null;
 
+        // A partition has no digest until its replicas have joined, and a write waits for that.
+        for (var key = 0; key < 32; key++)
+            Assert.Null((await hits.IncrementAsync(0, $"page-{key}", 1, EventualLevel.All)).Failure);
+
         foreach (
             var (name, changes) in ((string, bool)[])
                 [("a", true), ("b", false), ("c", false), ("d", true), ("e", false)]

@@ -5,6 +5,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Keys;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
@@ -65,7 +66,7 @@ internal sealed class FakeRanges
             opener,
             Nodes,
             local,
-            new ReplicaTransport(grains, Live, Time).Of,
+            new ReplicaTransport(grains, Live).Of,
             new StateLoading(Nodes.Scheduler, Time, NullLogger<StateLoading>.Instance),
             ReplicationOptions.Default,
             NoTransactionRecovery.Instance,
@@ -74,7 +75,9 @@ internal sealed class FakeRanges
         );
 
         var finder = new LeaderFinder(Nodes, host, ControlOptions.Default, Time);
-        var routes = Routes = new LeaderRoutes(Nodes, host, finder, ControlOptions.Default, Time);
+        var noCrowd = new MailOptions { Crowd = int.MaxValue }; // so it needs no carrier and no desk
+        var mail = new Mailbox(new(options.Name, null!, null!, noCrowd, Nodes.Scheduler, () => 0, Time));
+        var routes = Routes = new LeaderRoutes(Nodes, host, finder, mail, ControlOptions.Default, Time);
         Cache = new CatalogCache(
             new UnwrittenCatalog(opener.Storage.MetaRange),
             routes,

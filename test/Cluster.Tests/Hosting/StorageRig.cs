@@ -2,6 +2,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -15,7 +16,7 @@ internal sealed class StorageRig : IDisposable
     {
         var (options, logger) = (new StorageOptions(), NullLogger<NodeStorage>.Instance);
         var memory = new MemoryGuard(node.Name, options.MemoryBudgetBytes);
-        Storage = new(node, options, new NativeFileSystem(), Guid.NewGuid, logger);
+        Storage = new(node, options, JournalSizes.Default, new NativeFileSystem(), Guid.NewGuid, logger);
         Opener = new(
             node,
             options,
@@ -24,6 +25,7 @@ internal sealed class StorageRig : IDisposable
             clock,
             memory,
             new(memory, PoolScheduler.Instance.Schedule),
+            new(Storage.Journal, PoolScheduler.Instance.Schedule),
             logger
         );
     }

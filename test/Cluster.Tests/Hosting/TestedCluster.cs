@@ -4,6 +4,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
@@ -21,6 +22,9 @@ namespace GrainDb.Cluster.Tests.Hosting;
 /// </summary>
 internal static class TestedCluster
 {
+    /// <summary>A value that goes to the files of its range at once, and not to the journal.</summary>
+    public static readonly string LargeValue = new('v', JournalSizes.Default.BatchBytes);
+
     extension(GrainDbCluster)
     {
         /// <summary>
@@ -164,7 +168,7 @@ internal static class TestedCluster
                 ? null
                 : static (path, _) =>
                 {
-                    if (path.Contains("/ranges/", StringComparison.Ordinal))
+                    if (path.Contains("/ranges/", StringComparison.Ordinal) || IsJournal(path))
                         throw new WalIOException("write", path, errno: 5, "the volume is away");
                 };
 
@@ -233,6 +237,8 @@ internal static class TestedCluster
                     TestContext.Current.CancellationToken
                 );
     }
+
+    private static bool IsJournal(string path) => Path.GetFileName(path) == Journal.FileName;
 
     private static void BuryFast(ClusterMembershipOptions options)
     {

@@ -30,9 +30,9 @@ public sealed class MemoryTests
         var (range, partition) = (RangeOf(cluster, "default"), RangeOf(cluster, "carts"));
 
         RunOutOfMemoryOnce(cluster, range.Id);
-        var strongFailure = (await cluster.PutAsync(0, "default", "other", "v")).Failure;
+        var strongFailure = (await cluster.PutAsync(0, "default", "other", TestedCluster.LargeValue)).Failure;
         RunOutOfMemoryOnce(cluster, partition.Id);
-        var eventualFailure = (await eventual.PutAsync(0, "other", "v")).Failure;
+        var eventualFailure = (await eventual.PutAsync(0, "other", TestedCluster.LargeValue)).Failure;
 
         Assert.True(strongFailure is null or { Code: ErrorCode.OutcomeUnknown }, $"{strongFailure}");
         Assert.Equal(ErrorCode.OutcomeUnknown, eventualFailure?.Code);

@@ -1,7 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Hosting;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
@@ -39,7 +38,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
             await WatchedRange.FindAsync(_cluster, "default")
         );
         using var disk = _cluster.HangFiles(0, busy.Id);
-        var writing = _cluster.PutAsync(0, busy.Keyspace, "k", "v"); // its sync keeps the replica's turn
+        var writing = _cluster.PutAsync(0, busy.Keyspace, "k", TestedCluster.LargeValue); // its sync keeps the replica's turn
         var calls = _cluster.Service<AcceptorCalls>(0);
         var node = _cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>(_cluster.Service<NodeOptions>(0).Name);
         Task<AppendAnswer> repeated;
@@ -59,9 +58,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
 
             // It waits without blocking its thread.
             repeated = (
-                await Task.Run(() =>
-                        _cluster.Service<ArrivingAppends>(0).AppendAsync(busy.Id, HeartbeatOf(busy).Append)
-                    )
+                await Task.Run(() => calls.AppendAsync(busy.Id, HeartbeatOf(busy).Append))
                     .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
             ).AsTask();
             Assert.False(repeated.IsCompleted);

@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
 using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,14 +50,14 @@ public sealed class LostNodeTests : IAsyncLifetime
             await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
             return null;
         };
-        await _client.StartAsync(2, "killed", "four");
+        await _client.StartAsync(2, await _cluster.PlaceSagaAsync("killed", node: 2), "four");
         await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
 
         _cluster.Crash(2);
 
         var saga = await _client.EndAsync(0, "killed");
         Assert.Equal("completed", saga.Summary.Status);
-        // A stand-in, and both nodes that are left may activate it while the membership changes.
+        // Each node that leads its range meanwhile repeats the call.
         Assert.InRange(_service.Calls.Count(call => call == "killed/second"), 2, 4);
         Assert.Single(await _client.HistoryAsync(1, "killed"), row => row == "stepScheduled second");
     }
@@ -71,9 +72,11 @@ public sealed class LostNodeTests : IAsyncLifetime
                 await Task.Delay(Timeout.InfiniteTimeSpan, cancellation);
             return null;
         };
-        await _client.StartAsync(2, "waited-for", "four");
+        await _client.StartAsync(2, await _cluster.PlaceSagaAsync("waited-for", node: 2), "four");
         await entered.Task.WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
-        var grain = _cluster.Service<IGrainFactory>(0).GetGrain<ISagaGrain>("waited-for");
+        var grain = _cluster
+            .Service<IGrainFactory>(0)
+            .GetGrain<ISagaGrain>(new SagaPlace("waited-for", "Silo_2").ToGrainId());
         var waiting = grain.WaitAsync(int.MaxValue, SagaClient.Wait, TestContext.Current.CancellationToken);
 
         // The call must be at the node before that stops. This one follows it over the same connection.

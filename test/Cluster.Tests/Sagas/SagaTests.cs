@@ -515,16 +515,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
             return null;
         };
 
-    private async Task<bool> IsActiveAsync(string id)
-    {
-        var statistics = await _cluster
-            .Service<IGrainFactory>(0)
-            .GetGrain<IManagementGrain>(0)
-            .GetDetailedGrainStatistics();
-        return statistics.Any(grain =>
-            grain.GrainId == _cluster.Service<IGrainFactory>(0).GetGrain<ISagaGrain>(id).GetGrainId()
-        );
-    }
+    private async Task<bool> IsActiveAsync(string id) => await _cluster.NodesOfSagaAsync(id) is not [];
 
     private async Task<(string Status, string? Reason)> StatusAndReasonAsync(string id)
     {

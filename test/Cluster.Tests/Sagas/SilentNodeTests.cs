@@ -1,6 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Placement;
 using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
@@ -8,11 +9,11 @@ using Microsoft.Extensions.DependencyInjection;
 namespace GrainDb.Cluster.Tests.Sagas;
 
 /// <summary>
-/// Sagas go on while a node is silent, although it has their grains or their entries in the grain directory.
+/// Sagas go on while a node is silent, although it has their grains.
 /// </summary>
 public sealed class SilentNodeTests : IAsyncLifetime
 {
-    /// <summary>The silent node has the directory's entries of about a third of them.</summary>
+    /// <summary>The silent node runs about a third of them.</summary>
     private const int Sagas = 20;
 
     private const string Signalled =
@@ -48,7 +49,9 @@ public sealed class SilentNodeTests : IAsyncLifetime
         await EachAsync(async index =>
             Assert.Null((await _client.StartAsync(index % 3, $"old{index}", "signalled")).Failure)
         );
-        Assert.Null((await _client.StartAsync(2, "stranded", "slow")).Failure);
+        Assert.Null(
+            (await _client.StartAsync(2, await _nodes.Cluster.PlaceSagaAsync("stranded", node: 2), "slow")).Failure
+        );
         await _nodes.Cluster.UntilAsync(() => Task.FromResult(_service.Calls.Contains("stranded/slow")));
         _service.Scripts.Clear();
         var waiting = _client.EndAsync(0, "stranded");
@@ -79,35 +82,9 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.Equal("completed", (await waiting).Summary.Status);
     }
 
+    /// <summary>The old leader still runs the step. The step has one attempt.</summary>
     [LongFact]
-    public async Task A_saga_that_runs_on_a_node_that_answers_is_found_there()
-    {
-        await EachAsync(async index => Assert.Null((await _client.StartAsync(0, $"busy{index}", "slow")).Failure));
-        await _nodes.Cluster.UntilAsync(() => Task.FromResult(_service.Calls.Count >= Sagas));
-
-        _nodes.Silence(2);
-
-        var grains = _nodes.Cluster.Service<IGrainFactory>(1);
-        await EachAsync(async index =>
-        {
-            // On a busy machine node 0 may be suspected for a moment too, and a stand-in then takes the request.
-            var own = grains.GetGrain<ISagaGrain>($"busy{index}");
-            await _nodes.Cluster.UntilAsync(async () =>
-                (await _client.ActAsync(1, $"busy{index}", SagaCommandKind.Pause)).Failure is null
-                && _nodes.Cluster.Service<GrainSearch>(1).IsCached(own.GetGrainId())
-            );
-            Assert.True(
-                (await own.WaitAsync(int.MaxValue, TimeSpan.Zero, Token).WaitAsync(Hanging.Limit, Token))
-                    .Saga!
-                    .Summary
-                    .IsPaused
-            );
-        });
-    }
-
-    /// <summary>Node 0 takes the saga's node for silent, which still runs the step. The step has one attempt.</summary>
-    [LongFact]
-    public async Task A_cut_between_two_nodes_costs_a_slow_step_no_attempt()
+    public async Task A_change_of_leader_costs_a_slow_step_no_attempt()
     {
         var calls = 0;
         _service.Scripts["slow"] = (_, cancellation) =>
@@ -121,20 +98,20 @@ public sealed class SilentNodeTests : IAsyncLifetime
                        "timeout":"10m","retry":{"forwardAttempts":1}}]}
             """
         );
-        Assert.Null((await _client.StartAsync(2, "cut", "once")).Failure);
+        Assert.Null((await _client.StartAsync(2, await _nodes.Cluster.PlaceSagaAsync("cut", node: 2), "once")).Failure);
         await _nodes.Cluster.UntilAsync(() => Task.FromResult(calls > 0));
-        _nodes.Network.Cut("Silo_0", "Silo_2", CutKind.BlackHole);
+        await _nodes.Cluster.PlaceSagaAsync("cut", node: 0);
         var ending = _client.EndAsync(0, "cut");
 
         await _nodes.Cluster.UntilAsync(() => Task.FromResult(calls > 3 || ending.IsCompleted));
-        _nodes.Network.Heal(); // node 0 may need node 2 for the log
+
         _slow.SetResult(null);
 
         Assert.Equal("completed", (await ending).Summary.Status);
     }
 
     /// <summary>
-    /// The rows are appended behind the grain's back, as by a stand-in whose node dies before it can tell.
+    /// The rows are appended behind the grain's back, as by an old activation whose node dies before it can tell.
     /// </summary>
     [LongFact]
     public async Task A_grain_decides_by_rows_that_another_activation_has_appended()
@@ -151,34 +128,33 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.True((await own.WaitAsync(int.MaxValue, TimeSpan.Zero, Token)).Saga!.Summary.IsPaused);
     }
 
-    [LongFact]
-    public async Task A_stand_in_tells_the_own_grain_what_it_has_appended_and_leaves()
+    [Fact]
+    public async Task A_saga_follows_the_leader_of_its_log_and_the_old_activation_finishes_its_call()
     {
-        Assert.Null((await _client.StartAsync(0, "handed", "slow")).Failure);
-        await _nodes.Cluster.UntilAsync(() => Task.FromResult(_service.Calls.Count > 0));
-        var grains = _nodes.Cluster.Service<IGrainFactory>(1);
-        var standIn = new StandInKey("handed", "Silo_1").ToGrainId();
-        var pause = new SagaCommand(SagaCommandKind.Pause, null, "tester", "because", default);
+        var (cluster, calls) = (_nodes.Cluster, 0);
+        _service.Scripts["slow"] = (_, cancellation) =>
+            Interlocked.Increment(ref calls) == 1
+                ? _slow.Task.WaitAsync(cancellation)
+                : new TaskCompletionSource<SagaCallResult?>().Task.WaitAsync(cancellation);
+        var id = await cluster.PlaceSagaAsync("handed", node: 2);
+        Assert.Null((await _client.StartAsync(0, id, "slow")).Failure);
+        await cluster.UntilAsync(() => Task.FromResult(calls > 0));
+        Assert.Equal(["Silo_2"], await cluster.NodesOfSagaAsync(id));
+        var ending = _client.EndAsync(0, id);
 
-        Assert.Null((await grains.GetGrain<ISagaGrain>(standIn).ActAsync(pause, null, GrainDbCluster.Timeout)).Failure);
+        await cluster.PlaceSagaAsync(id, node: 1);
+        await cluster.UntilAsync(async () => (await cluster.NodesOfSagaAsync(id)).Contains("Silo_1"));
+        _slow.SetResult(null);
 
-        await _nodes.Cluster.UntilAsync(async () =>
-            (await grains.GetGrain<ISagaGrain>("handed").WaitAsync(0, TimeSpan.Zero, Token)).Saga!.Summary.IsPaused
-        );
-        await _nodes.Cluster.UntilAsync(async () =>
-            (await grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics()).All(grain =>
-                grain.GrainId != standIn
-            )
-        );
+        Assert.Equal("completed", (await ending).Summary.Status);
+        await cluster.UntilAsync(async () => !(await cluster.NodesOfSagaAsync(id)).Contains("Silo_2"));
     }
 
     [Fact]
     public async Task A_signal_reaches_an_idle_saga_for_which_somebody_waits()
     {
         Assert.Null((await _client.StartAsync(0, "idle", "signalled")).Failure);
-        await _nodes.Cluster.UntilAsync(() =>
-            Task.FromResult(!_nodes.Cluster.Service<RunningSagas>(0).Contains("idle"))
-        );
+        await _nodes.Cluster.UntilAsync(async () => await _nodes.Cluster.NodesOfSagaAsync("idle") is []);
         var grain = _nodes.Cluster.Service<IGrainFactory>(0).GetGrain<ISagaGrain>("idle");
         var waiting = grain.WaitAsync(int.MaxValue, SagaClient.Wait, Token);
         Assert.Null((await grain.WaitAsync(0, TimeSpan.Zero, Token)).Failure); // the log is read
@@ -186,6 +162,26 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.Null((await _client.ActAsync(1, "idle", SagaCommandKind.Signal, "go")).Failure);
 
         Assert.True((await waiting).Saga!.Summary.HasEnded);
+    }
+
+    [LongFact]
+    public async Task Sagas_go_on_when_their_ranges_are_split_between_buckets()
+    {
+        var cluster = _nodes.Cluster;
+        await EachAsync(async index => Assert.Null((await _client.StartAsync(0, $"split{index}", "slow")).Failure));
+
+        foreach (var range in cluster.Service<CatalogCache>(0).Current!.FindActive(SystemKeyspaces.Sagas)!.Ranges)
+            await cluster.View(0).SplitAsync(range.Id, null, Token);
+        _slow.SetResult(null);
+
+        await EachAsync(async index =>
+            Assert.Equal("completed", (await _client.EndAsync(1, $"split{index}")).Summary.Status)
+        );
+        var view = await cluster.Service<MetaRequests>(0).RefreshAsync(Token);
+        Assert.Equal(
+            "2468ace"u8.ToArray(),
+            view.FindActive(SystemKeyspaces.Sagas)!.Ranges.SelectMany(range => range.Start)
+        );
     }
 
     private static Task EachAsync(Func<int, Task> act) => Task.WhenAll(Enumerable.Range(0, Sagas).Select(act));

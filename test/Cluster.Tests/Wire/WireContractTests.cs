@@ -64,7 +64,7 @@ public sealed class WireContractTests
             .OrderBy(Alias, StringComparer.Ordinal);
 
     private static IEnumerable<(uint Id, string Name, Type Type)> Members(Type type) =>
-        from property in type.GetProperties(BindingFlags.Public | BindingFlags.Instance)
+        from property in type.GetProperties(BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance)
         let id = property.GetCustomAttribute<IdAttribute>()
         where id is not null
         select (id.Id, property.Name, property.PropertyType);

@@ -123,7 +123,12 @@ public sealed class SettlingTests : IDisposable
         var result = _cluster.Run(_node, () => one.CommitAsync(null, TimeSpan.FromSeconds(1), default));
         Assert.Equal((ErrorCode.OutcomeUnknown, Outcome.Unknown), (result.Failure!.Code, result.Failure.Outcome));
         _cluster.Network.Heal();
-        Assert.True(_cluster.World.RunUntil(() => one.View.Status != TransactionStatus.Unknown, Soon));
+        Assert.True(
+            _cluster.World.RunUntil(
+                () => one.View.Status is not (TransactionStatus.Preparing or TransactionStatus.Unknown),
+                Soon
+            )
+        );
         return one;
     }
 

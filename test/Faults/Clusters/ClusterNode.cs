@@ -69,6 +69,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>The file system of its own that the node's data is on; null when there is none.</summary>
     public SmallDisk? Disk { get; private set; }
 
+    public VolatileDisk? VolatileDisk { get; private set; }
+
     /// <summary>Settings that are no command line options, given to its processes from the next start on.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();
 
@@ -90,6 +92,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>Gives the node, before its first start, a disk of this size.</summary>
     public void MountDisk(int megabytes) => Disk = SmallDisk.Mount(DataRoot, megabytes);
+
+    /// <summary>Gives the node, before its first start, a disk whose power can be cut.</summary>
+    public void MountVolatileDisk() => VolatileDisk = new(DataRoot);
 
     public void Start()
     {
@@ -149,5 +154,6 @@ internal sealed class ClusterNode : IAsyncDisposable
         if (_process is not null)
             await _process.DisposeAsync();
         Disk?.Dispose();
+        VolatileDisk?.Dispose();
     }
 }

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -90,6 +91,9 @@ internal sealed class DiskTroubles(SimulatedCluster cluster)
             .Select(name => Path.Combine(node.RangesDirectory, name))
             .SelectMany(node.Disk.ListFiles, Path.Combine)
             .ToList();
+        var journal = Path.Combine(node.Settings.DataDirectory, Journal.FileName);
+        if (trouble != Trouble.LoseHardStates && node.Disk.FileExists(journal) && _random.Next(3) == 0)
+            files = [journal];
         if (trouble == Trouble.Wipe)
             node.Wipe();
         else if (trouble == Trouble.LoseFiles)

@@ -28,6 +28,12 @@ internal static class Messages
                 $"served {answer.IsServed}, {answer.Records.Length} bytes, previous epoch {answer.PrevEpoch}, "
                     + $"truncated {answer.IsTruncated}",
             RangeMessage asked => $"range {asked.Range}: {Describe(asked.Content)}",
+            Envelope envelope => string.Join(
+                "; ",
+                envelope.Letters.Select(letter =>
+                    $"{letter.Kind} {letter.Ticket % 10_000} of range {letter.Range}: {Describe(letter.Body)}"
+                )
+            ),
             RangeRead => "read",
             RangeScan => "scan",
             RangePrepare prepare => $"prepare {prepare.Work.Transaction}",

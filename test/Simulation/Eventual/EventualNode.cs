@@ -2,6 +2,7 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -29,6 +30,7 @@ internal sealed class EventualNode
     private readonly SimulatedRuns? _runs;
     private readonly ForeignReader _reader;
     private Guid _hintLog;
+    private WriteTurns? _turns;
 
     public EventualNode(EventualCluster cluster, string name)
     {
@@ -124,6 +126,7 @@ internal sealed class EventualNode
         _runs?.Start(process, Memory.Guard, Disk);
         process.Run(() =>
         {
+            StartJournal();
             var options = new HintStoreOptions($"/hints-{_hintLog:N}", _hintLog, SmallLog, _cluster.Profile.GroupCommit)
             {
                 Memory = Memory.Guard,
@@ -335,6 +338,23 @@ internal sealed class EventualNode
         }
     }
 
+    private void StartJournal()
+    {
+        const string Path = $"/{Journal.FileName}";
+        if (!Disk.FileExists(Path))
+            Journal.Create(Disk, Path);
+        foreach (var tail in JournalReader.ReadTails(Disk, Path))
+        {
+            using var records = tail.ToBatch();
+            if (!tail.Place.TryWrite(Disk, $"/{tail.Place.Replica:N}", records))
+                _cluster.World.Fail($"{Name}: a tail does not continue its log");
+        }
+
+        Journal.EmptyFile(Disk, Path);
+        _turns = new(new(Disk, Path, TinyJournal.Draw(_random)), Schedule);
+        _turns.Journal.Start((ulong)_random.NextInt64());
+    }
+
     private void Open(Guid id)
     {
         var directory = $"/{id:N}";
@@ -366,6 +386,7 @@ internal sealed class EventualNode
             {
                 Idempotency = _cluster.Profile.Idempotency,
                 Runs = _runs?.Storage,
+                Turns = _turns,
                 Memory = Memory.Guard,
             };
             var replica = _replicas[id] = EventualReplica.Open(options, Disk, Timestamps, Schedule);

@@ -36,6 +36,7 @@ internal sealed class NodeProcess
         Timestamps = new(agreed, Profile.MaxClockOffset);
         _health = new(Name, profile.Control, () => profile.DeadNodeTimeout);
         (Calls, Coordinators) = (new(cluster, this, random), new(cluster, this));
+        var transport = new SimulatedTransport(cluster, this, random);
         Node = new(
             new()
             {
@@ -45,6 +46,14 @@ internal sealed class NodeProcess
                 Control = profile.Control,
                 Bounds = profile.Bounds with
                 {
+                    Journal = TinyJournal.Draw(random),
+                    Mail = new()
+                    {
+                        Crowd = random.Next(3) == 0 ? 3 : 1,
+                        AppendTimeout = profile.Replication.LeaseDuration,
+                        RequestTimeout = profile.CallTimeout,
+                        EnvelopeBytes = 512 << random.Next(6),
+                    },
                     RunSizes = machine.Runs?.DrawSizes() ?? profile.Bounds.RunSizes,
                     MaxScannedCatalogRows = random.Next(3) == 0 ? profile.Bounds.MaxScannedCatalogRows : 0,
                 },
@@ -53,7 +62,8 @@ internal sealed class NodeProcess
                 Clock = Timestamps,
                 Files = disk,
                 Nodes = Calls,
-                TransportOf = new SimulatedTransport(cluster, this, random).Of,
+                TransportOf = transport.Of,
+                Carrier = transport,
                 CoordinatorsOf = _ => Coordinators,
                 Secrets = () => (ulong)random.NextInt64(),
                 OnTransactionAnswered = static (_, _) => { },

@@ -25,4 +25,6 @@ internal sealed class SimulatedScheduler(SimulatedProcess process, Func<TimeSpan
     }
 
     public void Block(Action work) => work();
+
+    public void Post(Action work) => process.Post(_ => work(), state: null);
 }

@@ -1,5 +1,7 @@
 using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Mail;
 using GrainDb.Engine.Replication;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -7,7 +9,7 @@ using GrainDb.Simulation.Cluster;
 namespace GrainDb.Simulation.Hosting;
 
 /// <summary>Carries the messages of a node's leaders to other replicas. They may be lost, late or repeated.</summary>
-internal sealed class SimulatedTransport(SimulatedCluster cluster, NodeProcess own, Random random)
+internal sealed class SimulatedTransport(SimulatedCluster cluster, NodeProcess own, Random random) : IEnvelopeCarrier
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromMilliseconds(800);
@@ -16,6 +18,29 @@ internal sealed class SimulatedTransport(SimulatedCluster cluster, NodeProcess o
     private readonly Dictionary<string, Heartbeats> _heartbeats = [];
 
     public IReplicaTransport Of(RangeId range) => new OfRange(this, range);
+
+    /// <summary>A script that aims at single requests cannot look into envelopes.</summary>
+    public bool Reaches(string node) =>
+        cluster.Network is { Drops: null, HoldsUp: null, Lost: null }
+        && cluster.MachineOf(node).Region == own.Machine.Region;
+
+    public object? ProcessOf(string node) => own.Health[node].IsUp ? cluster[node] : null;
+
+    public void Send(string node, Envelope envelope)
+    {
+        if (own.Process.IsAlive && own.Health[node].IsUp)
+            cluster.Network.Tell(
+                own.Process,
+                node,
+                envelope,
+                () => cluster[node].Node.Mail.Receive(envelope),
+                Array.TrueForAll(envelope.Letters, MayRepeat)
+            );
+    }
+
+    private static bool MayRepeat(Letter letter) =>
+        letter is not { Kind: LetterKind.Request, Body: { } request and not AppendRequest }
+        || new RangeMessage(default, request).MayRepeat;
 
     private Heartbeats HeartbeatsTo(string node) =>
         _heartbeats.GetValueOrDefault(node)

@@ -82,8 +82,8 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     }
 
     /// <summary>Tells another process something; nothing comes back.</summary>
-    public void Tell(SimulatedProcess from, string to, object what, Action handle) =>
-        Send(new(from.Name, to, what), onlyTo: null, mayRepeat: true, _ => handle());
+    public void Tell(SimulatedProcess from, string to, object what, Action handle, bool mayRepeat = true) =>
+        Send(new(from.Name, to, what), onlyTo: null, mayRepeat, _ => handle());
 
     private async void Answer<TAnswer>(
         SimulatedProcess process,

@@ -46,7 +46,7 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     /// <summary>Returns the encoded bytes.</summary>
     public byte[] Encode()
     {
-        var writer = new PayloadWriter();
+        var writer = PayloadWriter.OfThread(EventualLimits.MaxContextBytes);
         writer.Byte(Format);
         VersionVectorCodec.Write(writer, Seen);
         writer.Timestamp(Newest);

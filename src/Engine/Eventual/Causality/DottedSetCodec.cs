@@ -26,7 +26,7 @@ public static class DottedSetCodec
     public static byte[] Encode(DottedSet set)
     {
         ArgumentNullException.ThrowIfNull(set);
-        var writer = new PayloadWriter();
+        var writer = PayloadWriter.OfThread(set.StoredBytes);
         writer.Byte(Format);
         VersionVectorCodec.Write(writer, set.Context);
         writer.Varint((ulong)set.Siblings.Count);

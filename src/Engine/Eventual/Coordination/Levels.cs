@@ -42,11 +42,24 @@ internal static class Levels
         Predicate<Guid> counts
     ) =>
         level.Kind == EventualLevelKind.Each && !EventualFaults.EachAsQuorum
-            ? replicas
-                .GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal)
-                .All(region => IsMet([.. region], level, counts, less: 0))
+            ? IsMetInEach(configuration, replicas, level, counts)
             : IsMet(replicas, level, counts, less: 0);
 
-    private static bool IsMet(ReplicaDescriptor[] replicas, EventualLevel level, Predicate<Guid> counts, int less) =>
-        replicas.Count(replica => counts(replica.Id)) >= Math.Max(1, level.Needed(replicas.Length) - less);
+    private static bool IsMetInEach(
+        PartitionConfiguration configuration,
+        ReplicaDescriptor[] replicas,
+        EventualLevel level,
+        Predicate<Guid> counts
+    ) =>
+        replicas
+            .GroupBy(replica => configuration.RegionOf(replica.Node), StringComparer.Ordinal)
+            .All(region => IsMet([.. region], level, counts, less: 0));
+
+    private static bool IsMet(ReplicaDescriptor[] replicas, EventualLevel level, Predicate<Guid> counts, int less)
+    {
+        var counted = 0;
+        foreach (var replica in replicas)
+            counted += counts(replica.Id) ? 1 : 0;
+        return counted >= Math.Max(1, level.Needed(replicas.Length) - less);
+    }
 }

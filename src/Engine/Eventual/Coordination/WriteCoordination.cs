@@ -1,4 +1,5 @@
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
@@ -404,13 +405,8 @@ public sealed class WriteCoordination
 
     private async Task WaitAsync(TimeSpan patience)
     {
-        if (_decided.Task.IsCompleted)
-            return;
-        using var enough = new CancellationTokenSource();
-        var deadline = Task.Delay(patience, _time, enough.Token);
-        await Task.WhenAny(_decided.Task, deadline);
+        await _decided.Task.WaitAsync(patience, _time).Quietly();
         _decided.TrySetResult(); // the caller no longer waits
-        enough.Cancel(); // synchronously, unlike CancelAsync
     }
 
     private EventualWriteResult Result(LocalWrite local)

@@ -15,6 +15,10 @@ public sealed class WriteForwarding(
     Func<ReplicaDescriptor, Task<EventualWriteResult?>> put
 )
 {
+    private static readonly EventualWriteResult NoReplica = EventualWriteResult.Failed(
+        Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written")
+    );
+
     /// <summary>Ignores the options; kept for programs that were compiled against it.</summary>
     [Obsolete("Use the constructor without options.")]
     public WriteForwarding(
@@ -34,9 +38,7 @@ public sealed class WriteForwarding(
     public async Task<EventualWriteResult> RunAsync(PartitionConfiguration configuration, string node)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var last = EventualWriteResult.Failed(
-            Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written")
-        );
+        var last = NoReplica;
         foreach (
             var replica in configuration
                 .All.OrderBy(replica => replica.Node == node ? 0 : 1)

@@ -81,9 +81,15 @@ public sealed partial class EventualReplica
         {
             // One record is enough for a key that several writes in one message changed.
             items = new(
-                request
-                    .Items.GroupBy(item => item.Key, item => DottedSetCodec.Decode(item.State), KeyComparer.Instance)
-                    .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next))))
+                request.Items is [var only]
+                    ? [(only.Key, DottedSetCodec.Decode(only.State))]
+                    : request
+                        .Items.GroupBy(
+                            item => item.Key,
+                            item => DottedSetCodec.Decode(item.State),
+                            KeyComparer.Instance
+                        )
+                        .Select(same => (same.Key, same.Aggregate((merged, next) => merged.Merge(next))))
             );
         }
         catch (InvalidDataException exception)
@@ -546,7 +552,7 @@ public sealed partial class EventualReplica
             batch.Remember(request);
         return new(
             null,
-            DottedSetCodec.Encode(result.Set),
+            batch.EncodedOf(write.Key),
             result.Written.Dot,
             result.Written.Timestamp,
             existed,

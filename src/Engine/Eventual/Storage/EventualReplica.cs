@@ -119,7 +119,14 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(clock);
         ArgumentNullException.ThrowIfNull(schedule);
-        var log = WriteAheadLog.Open(options.Wal, files, options.Directory, options.Partition, options.Incarnation);
+        var log = WriteAheadLog.OpenInTurns(
+            options.Wal,
+            files,
+            options.Directory,
+            options.Partition,
+            options.Incarnation,
+            options.Turns
+        );
         EventualReplica? replica = null;
         try
         {

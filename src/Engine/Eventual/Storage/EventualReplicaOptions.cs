@@ -3,6 +3,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 
@@ -37,4 +38,7 @@ public sealed record EventualReplicaOptions(
 
     /// <summary>Null if the replica must keep all states in memory.</summary>
     internal RunStorage? Runs { get; init; }
+
+    /// <summary>Null if the log must flush each batch by itself.</summary>
+    internal WriteTurns? Turns { get; init; }
 }

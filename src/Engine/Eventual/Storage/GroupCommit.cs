@@ -1,5 +1,6 @@
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 
 namespace GrainDb.Engine.Eventual;
 
@@ -23,7 +24,7 @@ internal interface IRecordBatch : IDisposable
 /// after that, the state may lack a part of the log. Then the log breaks, and its owner must be opened again.
 /// </summary>
 /// <typeparam name="TBatch">What one flush adds.</typeparam>
-internal sealed class GroupCommit<TBatch>
+internal sealed class GroupCommit<TBatch> : ITurnTaker
     where TBatch : class, IRecordBatch
 {
     private readonly WriteAheadLog _log;
@@ -31,12 +32,17 @@ internal sealed class GroupCommit<TBatch>
     private readonly Action<Action> _schedule;
     private readonly Func<TBatch> _begin;
     private readonly Action<TBatch> _show;
+    private readonly Action _flush;
     private readonly Lock _gate = new();
     private Queue<LogOperation<TBatch>> _queue = new();
     private long _queuedBytes;
     private bool _busy;
     private bool _closed;
     private TaskCompletionSource? _ended;
+
+    // Of the flush that is under way: its batch, and the operations that need an answer.
+    private readonly List<LogOperation<TBatch>> _taken = [];
+    private TBatch? _batch;
 
     /// <param name="log">The log.</param>
     /// <param name="bounds">Of what may wait.</param>
@@ -56,6 +62,7 @@ internal sealed class GroupCommit<TBatch>
         _schedule = schedule;
         _begin = begin;
         _show = show;
+        _flush = Flush;
     }
 
     /// <summary>Carries an operation out.</summary>
@@ -106,54 +113,95 @@ internal sealed class GroupCommit<TBatch>
                 : new Refusal("too much waits for the disk", IsFull: true)
         : null;
 
-    /// <summary>Does not throw when memory runs out: on the host's thread that would end the process.</summary>
-    private void Flush()
+    bool ITurnTaker.TryStage(JournalFrame frame) => _log.TryStage(_batch!.Records.Bytes, frame);
+
+    bool ITurnTaker.Settle(JournalFrame frame) => _log.Settle(frame);
+
+    void ITurnTaker.Finish() => GoOn(isDurable: true);
+
+    void ITurnTaker.WriteAlone() => GoOn(isDurable: false);
+
+    private void GoOn(bool isDurable)
     {
-        bool more;
-        TaskCompletionSource? ended;
-        do
-        {
-            try
-            {
-                FlushBatch();
-            }
-            catch (OutOfMemoryException)
-            {
-                // Not even the answers could be made. Their callers run into their time limits.
-                OutOfMemory.CountSwallowed();
-            }
-
-            lock (_gate)
-            {
-                more = _busy = _queue.Count > 0;
-                ended = _ended;
-            }
-        } while (more && !TrySchedule());
-
-        if (!more)
-            ended?.TrySetResult();
+        if (!TryEnd(failure: null, isDurable))
+            Flush();
     }
 
-    /// <returns>False if memory ran out. The caller must then flush itself, because nobody else will.</returns>
-    private bool TrySchedule()
+    /// <summary>
+    /// Evaluates outside the node's turn, because that may read the disk. Does not throw when memory runs out: on the
+    /// host's thread that would end the process.
+    /// </summary>
+    private void Flush()
+    {
+        Exception? failure;
+        do
+        {
+            failure = null;
+            try
+            {
+                Evaluate();
+                if (_batch is { Records: { IsEmpty: false } records } && _log.Turns?.Takes(records.RecordBytes) == true)
+                {
+                    _log.Turns.Join(this);
+                    return;
+                }
+            }
+            catch (OutOfMemoryException exception)
+            {
+                failure = exception; // nothing was written
+            }
+        } while (!TryEnd(failure, isDurable: false));
+    }
+
+    /// <summary>Evaluates waiting operations until a batch is full.</summary>
+    private void Evaluate()
+    {
+        // An operation is taken before the batch begins, so that the queue gets shorter whatever fails.
+        while (_batch is not { IsFull: true } && TryDequeue() is { } operation)
+        {
+            _taken.Add(operation);
+            _batch ??= _begin();
+            if (!TryEvaluate(operation, _batch))
+                _taken.RemoveAt(_taken.Count - 1);
+        }
+    }
+
+    /// <summary>
+    /// Makes the batch durable and visible unless it has failed, answers, and schedules the next flush.
+    /// </summary>
+    /// <returns>False if the caller must do the next flush itself.</returns>
+    private bool TryEnd(Exception? failure, bool isDurable)
     {
         try
         {
-            _schedule(Flush);
-            return true;
+            using (_batch)
+                failure ??= _batch is null ? null : TryAppendAndShow(_batch, isDurable);
+            Answer(failure);
         }
         catch (OutOfMemoryException)
         {
+            // Not even the answers could be made. Their callers run into their time limits.
             OutOfMemory.CountSwallowed();
-            return false;
         }
+
+        _batch = null;
+        _taken.Clear();
+        bool more;
+        TaskCompletionSource? ended;
+        lock (_gate)
+        {
+            more = _busy = _queue.Count > 0;
+            ended = _ended;
+        }
+
+        if (!more)
+            ended?.TrySetResult();
+        return !more || TrySchedule();
     }
 
-    private void FlushBatch()
+    private void Answer(Exception? failure)
     {
-        List<LogOperation<TBatch>> taken = [];
-        var failure = TryCommit(taken);
-        foreach (var operation in taken)
+        foreach (var operation in _taken)
         {
             if (failure is not null)
                 operation.Fail(failure);
@@ -161,6 +209,21 @@ internal sealed class GroupCommit<TBatch>
                 operation.Complete();
             else if (!TryContinue(operation))
                 operation.Fail(new ObjectDisposedException(nameof(GroupCommit<TBatch>)));
+        }
+    }
+
+    /// <returns>False if memory ran out. The caller must then flush itself, because nobody else will.</returns>
+    private bool TrySchedule()
+    {
+        try
+        {
+            _schedule(_flush);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            OutOfMemory.CountSwallowed();
+            return false;
         }
     }
 
@@ -177,47 +240,15 @@ internal sealed class GroupCommit<TBatch>
         }
     }
 
-    /// <summary>Evaluates waiting operations until a batch is full, and makes it durable and visible.</summary>
-    /// <param name="taken">Receives the operations that need an answer.</param>
-    /// <returns>Why they have failed; null if they have not.</returns>
-    private Exception? TryCommit(List<LogOperation<TBatch>> taken)
-    {
-        TBatch? batch = null;
-        try
-        {
-            try
-            {
-                // An operation is taken before the batch begins, so that the queue gets shorter whatever fails.
-                while (batch is not { IsFull: true } && TryDequeue(taken) is { } operation)
-                {
-                    taken.Add(operation);
-                    batch ??= _begin();
-                    if (!TryEvaluate(operation, batch))
-                        taken.RemoveAt(taken.Count - 1);
-                }
-            }
-            catch (OutOfMemoryException exception)
-            {
-                return exception; // nothing was written
-            }
-
-            return batch is null ? null : TryAppendAndShow(batch, taken);
-        }
-        finally
-        {
-            batch?.Dispose();
-        }
-    }
-
     /// <summary>On a full disk a write must not take down with it an operation that gives room back.</summary>
-    private LogOperation<TBatch>? TryDequeue(List<LogOperation<TBatch>> taken)
+    private LogOperation<TBatch>? TryDequeue()
     {
         lock (_gate)
         {
             if (
                 !_queue.TryPeek(out var operation)
                 || (
-                    taken is [var first, ..]
+                    _taken is [var first, ..]
                     && first.GivesRoomBack != operation.GivesRoomBack
                     && _log.Status == WalStatus.DiskFull
                 )
@@ -254,16 +285,20 @@ internal sealed class GroupCommit<TBatch>
     /// <returns>
     /// Why the batch is not durable and visible; null when it is. Unless the disk was full, the log is broken for good.
     /// </returns>
-    private Exception? TryAppendAndShow(TBatch batch, List<LogOperation<TBatch>> taken)
+    private Exception? TryAppendAndShow(TBatch batch, bool isDurable)
     {
         try
         {
-            if (!batch.Records.IsEmpty)
-                Append(batch.Records, mayUseReserve: taken is [_, ..] && taken.TrueForAll(each => each.GivesRoomBack));
+            if (!isDurable && !batch.Records.IsEmpty)
+                Append(
+                    batch.Records,
+                    mayUseReserve: _taken is [_, ..] && _taken.TrueForAll(each => each.GivesRoomBack)
+                );
             _show(batch);
             return null;
         }
-        catch (Exception exception) when (exception is DiskFullException or WalBrokenException)
+        catch (Exception exception)
+            when (exception is DiskFullException or WalBrokenException or ObjectDisposedException)
         {
             return exception;
         }

@@ -50,6 +50,9 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     /// <summary>Whether the batch changes a key.</summary>
     public bool Changes(ReadOnlyMemory<byte> key) => _changed.ContainsKey(key);
 
+    /// <summary>The state that the batch has set for a key, encoded.</summary>
+    public byte[] EncodedOf(ReadOnlyMemory<byte> key) => _changed[key].State!;
+
     /// <summary>Replaces the state of a key; its record is at <see cref="Next"/>.</summary>
     /// <returns>False: it does not fit a record. Nothing was changed.</returns>
     public bool TrySet(ReadOnlyMemory<byte> key, DottedSet set)
@@ -59,7 +62,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
             return false;
         if (!_before.ContainsKey(key))
             Read(key);
-        var payload = new PayloadWriter();
+        var payload = PayloadWriter.OfThread(state.Length);
         payload.Sized(key.Span);
         payload.Bytes(state);
         _changed[key.ToArray()] = (state, Add(EventualRecordType.State, payload.Written));

@@ -4,6 +4,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -50,6 +51,8 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.Unavailable, $"range {leader.Range} is being split");
         try
         {
+            if (SagaCuts(catalog.Current, leader.Descriptor) is [_, ..] cuts)
+                key ??= cuts[cuts.Length / 2];
             key ??= await nodes.Scheduler.RunAsync(leader.FindMiddle)
                 ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
             while (true)
@@ -82,6 +85,12 @@ internal sealed class RangeSplits(
             _splitting.TryRemove(leader.Range, out _);
         }
     }
+
+    /// <summary>Where a range of sagas may be split, so that more nodes run them; none for any other range.</summary>
+    public static byte[][] SagaCuts(CatalogSnapshot? snapshot, RangeDescriptor range) =>
+        snapshot is { HasOnlyNewNodes: true } && SystemKeyspaces.HasSagas(range.Keyspace)
+            ? SagaKeys.CutsInside(range)
+            : [];
 
     public JobStep? Next(RangeLeader leader)
     {
@@ -124,10 +133,14 @@ internal sealed class RangeSplits(
             || snapshot.FindActive(range.Keyspace) is not { Keyspace: var keyspace }
         )
             throw Failed(ErrorCode.RangeNotFound, $"there is no range {leader.Range}");
-        if (SystemNames.HasOwnData(keyspace.Name))
+        if (
+            SystemNames.HasOwnData(keyspace.Name)
+            && !Array.Exists(SagaCuts(snapshot, range), cut => cut.AsSpan().SequenceEqual(key))
+        )
             throw Failed(
                 ErrorCode.Forbidden,
                 $"range {range.Id} belongs to keyspace '{keyspace.Name}', whose ranges are not split"
+                    + (SystemKeyspaces.HasSagas(keyspace.Name) ? " inside a bucket, nor beside nodes of 0.3.0" : "")
             );
         if (!range.Contains(key) || key.AsSpan().SequenceEqual(range.Start))
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");

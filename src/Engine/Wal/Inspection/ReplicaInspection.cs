@@ -225,10 +225,7 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
             {
                 if (!WalRecordCodec.TryDecode(bytes[position..end], out var record, out var size, out _))
                     return;
-                output.WriteLine(
-                    $"    {position, 10}   record lsn {record.Lsn} epoch {record.Epoch} type {record.Type} flags "
-                        + $"{record.Flags} timestamp {record.Timestamp} payload {record.Payload.Length} B"
-                );
+                output.WriteLine($"    {position, 10}   {Describe(record)}");
                 position += size;
             }
         }
@@ -239,4 +236,8 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
         Problems++;
         output.WriteLine($"problem {file} offset {offset}: {reason}");
     }
+
+    public static string Describe(WalRecord record) =>
+        $"record lsn {record.Lsn} epoch {record.Epoch} type {record.Type} flags {record.Flags} "
+        + $"timestamp {record.Timestamp} payload {record.Payload.Length} B";
 }

@@ -1,4 +1,6 @@
 using System.Globalization;
+using GrainDb.Engine.Wal.Inspection;
+using GrainDb.Engine.Wal.Journals;
 
 namespace GrainDb.Engine.Wal;
 
@@ -19,6 +21,7 @@ public static class WalInspector
         ArgumentNullException.ThrowIfNull(output);
         foreach (var replica in Replicas(fs, dir))
             new ReplicaInspection(fs, replica, output, details: true).Run();
+        _ = InspectJournals(fs, dir, output, details: true, _ => false);
     }
 
     /// <summary>
@@ -27,14 +30,16 @@ public static class WalInspector
     /// <returns>
     /// The number of problems; 0 if every replica would start. Torn tails are printed, but do not count.
     /// </returns>
-    public static int Verify(IWalFileSystem fs, string dir, TextWriter output) => Verify(fs, dir, output, _ => []);
+    public static int Verify(IWalFileSystem fs, string dir, TextWriter output) =>
+        Verify(fs, dir, output, _ => [], _ => false);
 
-    /// <summary>The same, with further checks of each replica's directory.</summary>
+    /// <summary>The same, with further checks of each replica's directory and each node's.</summary>
     internal static int Verify(
         IWalFileSystem fs,
         string dir,
         TextWriter output,
-        Func<string, IEnumerable<WalCorruptionException>> findDamage
+        Func<string, IEnumerable<WalCorruptionException>> findDamage,
+        Func<string, bool> needsJournal
     )
     {
         ArgumentNullException.ThrowIfNull(fs);
@@ -49,27 +54,46 @@ public static class WalInspector
             problems += inspection.Problems;
         }
 
+        problems += InspectJournals(fs, dir, output, details: false, needsJournal);
         output.WriteLine(problems == 0 ? "no problems" : problems.ToString(CultureInfo.InvariantCulture) + " problems");
         return problems;
     }
 
-    private static IEnumerable<string> Replicas(IWalFileSystem fs, string directory)
+    /// <summary>Nodes before 0.4.0 have no journal.</summary>
+    private static int InspectJournals(
+        IWalFileSystem fs,
+        string directory,
+        TextWriter output,
+        bool details,
+        Func<string, bool> needsJournal
+    ) =>
+        Nodes(fs, directory)
+            .Where(node => fs.FileExists(Path.Combine(node, Journal.FileName)) || needsJournal(node))
+            .Sum(node => JournalInspection.Run(fs, Path.Combine(node, Journal.FileName), output, details));
+
+    private static IEnumerable<string> Replicas(IWalFileSystem fs, string directory) =>
+        Nodes(fs, directory) is [_, ..] nodes
+            ? nodes
+                .Select(node => Path.Combine(node, RangesDirectory))
+                .SelectMany(
+                    ranges =>
+                        fs.ListDirectories(ranges)
+                            .OrderBy(name =>
+                                long.TryParse(name, CultureInfo.InvariantCulture, out var id) ? id : long.MaxValue
+                            ),
+                    Path.Combine
+                )
+            : [directory];
+
+    /// <summary>A process with several nodes has one data directory for each node.</summary>
+    private static List<string> Nodes(IWalFileSystem fs, string directory)
     {
         if (!fs.DirectoryExists(directory))
             throw new DirectoryNotFoundException($"{directory} does not exist");
-        var ranges = Path.Combine(directory, RangesDirectory);
-        if (!fs.DirectoryExists(ranges))
-        {
-            // A process with several nodes has one data directory for each node.
-            var nodes = fs.ListDirectories(directory)
-                .Select(name => Path.Combine(directory, name))
-                .Where(node => fs.DirectoryExists(Path.Combine(node, RangesDirectory)))
-                .ToList();
-            return nodes.Count == 0 ? [directory] : nodes.SelectMany(node => Replicas(fs, node));
-        }
+        return IsNode(directory)
+            ? [directory]
+            : [.. fs.ListDirectories(directory).Select(name => Path.Combine(directory, name)).Where(IsNode)];
 
-        return fs.ListDirectories(ranges)
-            .OrderBy(name => long.TryParse(name, CultureInfo.InvariantCulture, out var id) ? id : long.MaxValue)
-            .Select(name => Path.Combine(ranges, name));
+        bool IsNode(string path) => fs.DirectoryExists(Path.Combine(path, RangesDirectory));
     }
 }

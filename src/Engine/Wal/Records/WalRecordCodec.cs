@@ -166,4 +166,15 @@ public static class WalRecordCodec
     }
 
     private static int Align(int length) => (length + Alignment - 1) & -Alignment;
+
+    /// <summary>The records one by one; they were checked.</summary>
+    internal static IEnumerable<WalRecord> Enumerate(ReadOnlyMemory<byte> records)
+    {
+        for (var rest = records; !rest.IsEmpty; )
+        {
+            var record = DecodeChecked(rest, out var size);
+            rest = rest[size..];
+            yield return record;
+        }
+    }
 }

@@ -1,0 +1,35 @@
+using GrainDb.Interfaces.Nodes;
+
+namespace GrainDb.Engine.Mail;
+
+/// <summary>The way back to the sender of a letter.</summary>
+internal readonly struct Reply(Outbox outbox, long ticket, ILetterDesk desk)
+{
+    /// <summary>Sends the answer when it is there. Returns true, for <see cref="ILetterDesk.TryAnswer"/>.</summary>
+    public bool With<T>(ValueTask<T> answering)
+    {
+        _ = SendAsync(answering);
+        return true;
+    }
+
+    private async Task SendAsync<T>(ValueTask<T> answering)
+    {
+        try
+        {
+            object? answer = await answering;
+            outbox.Add(new(LetterKind.Answer, ticket, 0, answer), LetterSizes.OfAnswer(answer));
+        }
+        catch (Exception exception)
+        {
+            Fail(exception);
+        }
+    }
+
+    public void Return() => outbox.Add(new(LetterKind.Returned, ticket, 0, null), 0);
+
+    public void Fail(Exception exception)
+    {
+        outbox.Add(new(LetterKind.Unanswered, ticket, 0, null), 0);
+        desk.ReportFailure(exception);
+    }
+}

@@ -1,0 +1,17 @@
+namespace GrainDb.Engine.Wal.Journals;
+
+/// <summary>Deliberate errors of the journal. See <c>DeliberateError</c>.</summary>
+internal static class JournalFaults
+{
+#if DEBUG
+    public static readonly DeliberateError
+#else
+    public const bool // false, so that the compiler leaves their branches out
+#endif
+        // A frame counts as durable without its flush, so acknowledgements and dots leave too early.
+        AnswerBeforeFlush = new(),
+        // A lap is given up for overwriting before its tails are spilled.
+        OverwriteBeforeSpill = new(),
+        // A log is truncated or replaced without a mark in the journal.
+        TruncateBeforeMark = new();
+}

@@ -1,0 +1,52 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Mail;
+using GrainDb.Engine.Ranges;
+using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Logging;
+
+namespace GrainDb.Engine.Wiring;
+
+/// <summary>Hands the requests of envelopes to the node's replicas and leaders.</summary>
+internal sealed partial class LetterDesk(Node own, INodes nodes, ILogger<LetterDesk> logger) : ILetterDesk
+{
+    /// <summary>Orleans drops the calls to a node that stops, and an answer in an envelope is a call.</summary>
+    public bool MayPost(string node) =>
+        own.Control.View.Current is { HasOnlyNewNodes: true }
+        && !own.Replicas.Leaders.IsLeaving
+        && nodes.Health.CanLead(node);
+
+    public bool TryAnswer(RangeId range, object? request, Reply reply) =>
+        request switch
+        {
+            AppendRequest append => reply.With(own.Acceptors.QueueAsync(range, append)),
+            MergeRequest merge => reply.With(own.Replicas.Eventual.MergeAsync(range, merge)),
+            _ => own.Replicas.Leaders.FindLeader(range) is { } leader && TryAsk(leader, request, reply),
+        };
+
+    public void ReportFailure(Exception exception)
+    {
+        if (OutOfMemory.IsCause(exception))
+            OutOfMemory.CountSwallowed();
+        else
+            Failed(logger, exception);
+    }
+
+    private static bool TryAsk(RangeLeader leader, object? request, Reply reply) =>
+        request switch
+        {
+            RangeWrite write => reply.With(leader.WriteAsync(write)),
+            RangeRead read => reply.With(leader.ReadAsync(read)),
+            RangePrepare prepare => reply.With(leader.PrepareAsync(prepare)),
+            RangeCommit commit => reply.With(leader.CommitAsync(commit)),
+            RangeTransact transact => reply.With(leader.TransactAsync(transact)),
+            RangeDecide decide => reply.With(leader.DecideAsync(decide)),
+            Resolution[] resolutions => reply.With(leader.ResolveAsync(resolutions)),
+            _ => false,
+        };
+
+    [LoggerMessage(1360, LogLevel.Error, "a request of another node failed unexpectedly")]
+    private static partial void Failed(ILogger logger, Exception exception);
+}

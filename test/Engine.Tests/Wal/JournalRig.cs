@@ -1,0 +1,149 @@
+using GrainDb.Engine.State;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
+using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Disks;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Wal;
+
+/// <summary>Three logs that share a small journal, and what each of them may hold after a crash.</summary>
+internal sealed class JournalRig : IDisposable
+{
+    public const string Node = "/data";
+    public const string JournalPath = $"{Node}/{Journal.FileName}";
+
+    private static readonly JournalSizes Sizes = new()
+    {
+        LapBytes = 4096,
+        BatchBytes = 512,
+        TailBytes = 1024,
+    };
+
+    private readonly Queue<Action> _scheduled = new();
+    private readonly WriteAheadLog[] _logs;
+
+    // Each log has all of the first list, and may have a beginning of the second after that.
+    private readonly (List<Entry> Certain, List<Entry> Doubtful)[] _expected = [([], []), ([], []), ([], [])];
+
+    public JournalRig()
+    {
+        DurableDirectory.Create(Disk, Node);
+        var manifest = ReplicaManifest.Load(Disk, Node);
+        manifest.Add([.. All.Select(log => new PlannedReplica(RangeOf(log), IdOf(log), RangeConfiguration.Unknown))]);
+        Journal.Create(Disk, JournalPath);
+        manifest.SetJournal(exists: true);
+        Turns = new(new(Disk, JournalPath, Sizes), _scheduled.Enqueue);
+        Turns.Journal.Start(salt: 1);
+        _logs = [.. All.Select(log => Open(Disk, log, Turns))];
+        foreach (var log in All)
+        {
+            PromiseOf(Disk, log).Write(ReplicaFiles.NoPromise with { PromisedEpoch = new(9) });
+            manifest.MarkOpened(RangeOf(log), IdOf(log));
+        }
+
+        Write(All);
+    }
+
+    public static int[] All => [0, 1, 2];
+
+    public FaultyFileSystem Disk { get; } = new();
+
+    public WriteTurns Turns { get; }
+
+    public WriteAheadLog this[int log] => _logs[log];
+
+    public static void Replay(FaultyFileSystem disk) =>
+        new JournalReplay(disk, Node, ReplicaManifest.Load(disk, Node), NullLogger.Instance).Run();
+
+    public static bool Votes(FaultyFileSystem disk, int log) =>
+        PromiseOf(disk, log).Read()!.ReplicaState == (byte)ReplicaState.Member;
+
+    /// <summary>One turn with a batch for each of these logs.</summary>
+    public void Write(int[] logs, int records = 1, ulong epoch = 1)
+    {
+        foreach (var log in logs.Where(log => _logs[log].Status != WalStatus.Broken))
+        {
+            var (certain, doubtful) = _expected[log];
+            doubtful.AddRange(
+                TestLog.Entries((ulong)certain.Count + 1, records, Math.Max(epoch, _logs[log].LastEpoch.Value))
+            );
+            Turns.Join(new Writer(_logs[log], TestLog.Batch(doubtful), () =>
+                {
+                    certain.AddRange(doubtful);
+                    doubtful.Clear();
+                }));
+        }
+
+        while (_scheduled.TryDequeue(out var work))
+            work();
+    }
+
+    public void TruncateLast(int log)
+    {
+        var (certain, doubtful) = _expected[log];
+        doubtful.Insert(0, certain[^1]);
+        certain.RemoveAt(certain.Count - 1);
+        _logs[log].TruncateSuffix(new(doubtful[0].Lsn));
+        doubtful.Clear();
+    }
+
+    public void Reopen(int log)
+    {
+        _logs[log].Dispose();
+        _logs[log] = Open(Disk, log, Turns);
+        _expected[log] = (AssertWhole(log, _logs[log]), []);
+    }
+
+    /// <summary>Starts on a disk as a node does, and checks every log.</summary>
+    public void AssertWhole(FaultyFileSystem disk)
+    {
+        Replay(disk);
+        foreach (var index in All)
+        {
+            using var log = Open(disk, index, turns: null);
+            AssertWhole(index, log);
+            Assert.True(Votes(disk, index));
+        }
+    }
+
+    public List<Entry> AssertWhole(int index, WriteAheadLog log)
+    {
+        var (found, (certain, doubtful)) = (log.ReadAll(), _expected[index]);
+        Assert.Equal(certain.Concat(doubtful.Take(found.Count - certain.Count)), found);
+        return found;
+    }
+
+    public void Dispose() => Turns.Journal.Dispose();
+
+    private static RangeId RangeOf(int log) => new(log + 1);
+
+    private static Guid IdOf(int log) => new(log + 1, 0, 0, new byte[8]);
+
+    private static HardStateFile PromiseOf(FaultyFileSystem disk, int log) =>
+        HardStateFile.Open(disk, $"{Node}/ranges/{RangeOf(log)}", RangeOf(log), IdOf(log));
+
+    private static WriteAheadLog Open(FaultyFileSystem disk, int log, WriteTurns? turns) =>
+        WriteAheadLog.OpenInTurns(TestLog.Small, disk, $"{Node}/ranges/{RangeOf(log)}", RangeOf(log), IdOf(log), turns);
+
+    private sealed class Writer(WriteAheadLog log, WalBatch batch, Action acknowledge) : ITurnTaker
+    {
+        public bool TryStage(JournalFrame frame) => log.TryStage(batch.Bytes, frame);
+
+        public bool Settle(JournalFrame frame) => log.Settle(frame);
+
+        public void Finish() => acknowledge();
+
+        public void WriteAlone()
+        {
+            if (Record.Exception(() => log.Append(batch)) is { } failure)
+                Assert.True(failure is WalBrokenException or DiskFullException, $"{failure}");
+            else
+                acknowledge();
+        }
+    }
+}
