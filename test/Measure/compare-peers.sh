@@ -6,7 +6,8 @@
 # With plain load generators, 64 connections, at the leader:     get scan put transfer
 # With .NET clients that know all endpoints, and so many tasks:  get:64 get:512 put:64 put:512
 # Only on GrainDb, over all nodes: spread (puts), hashed (over 32 partitions), eventual (at quorum), orders.
-# Only on GrainDb, at the leader: lone (puts of one client), tail (puts at half of the slowest side's rate).
+# Only on GrainDb, at the leader: lone (puts of one client), tail (puts at half of the slowest side's rate),
+# contended (transfers between 20 accounts).
 #
 # Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds. Transfers and orders get twice the
 # time, and three times the warm-up. Values have 256 bytes. KEYS (20000), BASE_PORT (28000), CONFIGURATION (Release).
@@ -25,7 +26,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28000}
 export KEYS=${KEYS:-20000}
-known="get scan get:64 get:512 put put:64 put:512 lone tail spread hashed eventual transfer orders"
+known="get scan get:64 get:512 put put:64 put:512 lone tail spread hashed eventual transfer contended orders"
 read -ra cases <<<"${*:-$known}"
 read -ra sides <<<"${SIDES:-graindb partitions postgres multiplexed redis etcd}${BEFORE:+ before}"
 for each in "${cases[@]}"; do

@@ -117,13 +117,17 @@ load() { # side case seconds
             ;;
         etcd/*) "$scratch/client" -endpoints "$(etcd_leader)" -work "$2" -seconds "$3" -keys "$keys" ;;
         */transfer) load_loadtool "$(leader "$1" transfer)" transfer "$3" ;;
+        */contended) load_loadtool "$(leader "$1" transfer)" transfer "$3" --accounts 20 --keyspace contended ;;
         */tail)
             # Each round starts the load tool anew. It must not compile its methods again while it measures.
             DOTNET_TieredCompilation=0 load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load"
             ;;
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
         */hashed) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
-        */eventual) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace eventual --consistency quorum ;;
+        */eventual)
+            # Each put adds a sibling. With few keys the faster side would get the larger states, and then refusals.
+            KEYS=$((50 * KEYS)) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace eventual --consistency quorum
+            ;;
         */orders)
             "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
                 /per second/ { rate = $(NF - 2) }
