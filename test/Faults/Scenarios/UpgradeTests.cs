@@ -7,9 +7,6 @@ namespace GrainDb.Faults.Scenarios;
 /// <summary>A rolling upgrade from the last release, under load.</summary>
 public sealed class UpgradeTests
 {
-    /// <summary>The three requests of one transaction, for each of the six clients that commit.</summary>
-    private const int MaxColdFailures = 18;
-
     private static readonly WorkloadOptions Unhurried = new() { Patience = ClientPatience.Unhurried };
 
     /// <summary>How long after a node's end the others may still take it for a member.</summary>
@@ -47,11 +44,11 @@ public sealed class UpgradeTests
         await load.StartAsync(run.Cluster.Nodes);
         await EveryKindServedAsync(run, load);
         var stops = new List<(TimeSpan From, TimeSpan To)>();
-        var starts = new Dictionary<string, (TimeSpan From, TimeSpan To)>(StringComparer.Ordinal);
+
         foreach (var node in run.Cluster.Nodes)
         {
             stops.Add(await UpgradeAsync(run, node));
-            starts[node.Name] = (stops[^1].To, run.History.Now);
+
             await EveryKindServedAsync(run, load);
         }
 
@@ -60,13 +57,12 @@ public sealed class UpgradeTests
         var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var failed = refused.Where(request => !IsOfEndedTransaction(request, stops)).ToList();
         Report.Say($"{load.Requests.Count} other requests, {refused.Count - failed.Count} of ended transactions");
-        var cold = failed.RemoveAll(request => IsOfColdCoordinator(request, load, starts));
-        Report.Say($"{cold} requests did not reach a coordinator that had just started");
+
         foreach (var slow in load.Requests.OrderByDescending(request => request.Returned - request.Invoked).Take(5))
             Report.Say($"slow: {slow.Kind} at {slow.Node}, from {slow.Invoked} to {slow.Returned}");
         var examples = failed.DistinctBy(request => (request.Kind, request.Answer.Said));
         Assert.True(failed.Count == 0, $"{failed.Count} failed requests, such as:\n{string.Join('\n', examples)}");
-        Assert.InRange(cold, 0, MaxColdFailures);
+
         await run.FinishWithoutFailedRequestAsync();
     }
 
@@ -98,24 +94,6 @@ public sealed class UpgradeTests
                 && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To + Noticing),
             _ => false,
         };
-
-    /// <summary>
-    /// A node that starts catches up and compiles code. On slow cores that it shares with the load, it can be silent
-    /// for long enough that others give up on its transactions (ADR 0034).
-    /// </summary>
-    private static bool IsOfColdCoordinator(
-        TimedRequest request,
-        EveryRequest load,
-        Dictionary<string, (TimeSpan From, TimeSpan To)> starts
-    ) =>
-        (request.Kind, request.Answer.Said) is ("txn get", "503 unavailable") or ("txn put", "504 outcome_unknown")
-        && BlamesCoordinator(request)
-        && load.Requests.Any(begin =>
-            begin is { Kind: "txn begin", Answer.IsDone: true }
-            && begin.Answer.Text("id") == request.Path.Split('/')[1]
-            && begin.Returned >= starts[begin.Node].From
-            && request.Invoked <= starts[begin.Node].To
-        );
 
     private static bool BlamesCoordinator(TimedRequest request) =>
         request.Answer.Text("detail")?.StartsWith("the transaction's node did not answer", StringComparison.Ordinal)
