@@ -68,6 +68,7 @@ internal sealed class StepRunner(
 
     private async Task<SagaCallResult> CallAsync(RegisteredStep step, SagaCall call, StepContext context)
     {
+        await Task.Yield(); // the user's code may block, and this thread may serve a turn or an envelope
         await using var scope = services.CreateAsyncScope();
         var handler = (IExternalStep)scope.ServiceProvider.GetRequiredKeyedService<StepHandler>(step);
         if (!call.IsUndo)
@@ -93,6 +94,8 @@ internal sealed class StepRunner(
                 var decision = ByRecords(keys, rows, call);
                 if (decision is null)
                 {
+                    await Task.Yield(); // as in CallAsync
+
                     await using var scope = services.CreateAsyncScope();
                     var handler = (ITransactionalStep)scope.ServiceProvider.GetRequiredKeyedService<StepHandler>(step);
                     JsonElement output = default;
