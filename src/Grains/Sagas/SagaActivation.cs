@@ -94,8 +94,6 @@ internal sealed class SagaActivation(
             watcher.TrySetResult();
     }
 
-    public Task PingAsync() => Task.CompletedTask;
-
     public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) =>
         ServeAsync(() => BeginAsync(start, timeout));
 

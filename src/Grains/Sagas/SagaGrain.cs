@@ -22,16 +22,19 @@ internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, I
 
     private int _requests;
 
-    public Task PingAsync() => Task.CompletedTask;
-
     public Task<SagaAnswer> StartAsync(SagaStart start, TimeSpan timeout) =>
-        ForwardAsync(saga => saga.StartAsync(start, timeout), timeout, CancellationToken.None);
+        ForwardAsync((saga, left) => saga.StartAsync(start, left), timeout, CancellationToken.None);
 
     public Task<SagaAnswer> WaitAsync(int rows, TimeSpan wait, CancellationToken cancellationToken) =>
-        ForwardAsync(saga => saga.WaitAsync(rows, wait, cancellationToken), wait + WayTimeout, cancellationToken);
+        ForwardAsync(
+            (saga, left) =>
+                saga.WaitAsync(rows, left > WayTimeout ? left - WayTimeout : TimeSpan.Zero, cancellationToken),
+            wait + WayTimeout,
+            cancellationToken
+        );
 
     public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) =>
-        ForwardAsync(saga => saga.ActAsync(command, idempotency, timeout), timeout, CancellationToken.None);
+        ForwardAsync((saga, left) => saga.ActAsync(command, idempotency, left), timeout, CancellationToken.None);
 
     public Task WakeAsync() =>
         routes.LeadToLeaders
@@ -40,19 +43,20 @@ internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, I
 
     /// <summary>Beside nodes of 0.3.0 this grain's place is the saga's, so it stays until the saga has ended.</summary>
     private async Task<SagaAnswer> ForwardAsync(
-        Func<ISagaGrain, Task<SagaAnswer>> ask,
+        Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         var (id, answer) = (this.GetPrimaryKeyString(), default(SagaAnswer));
+        var budget = new TimeBudget(time, timeout);
         _requests++;
         try
         {
             return answer = await (
                 routes.LeadToLeaders
-                    ? routes.CallAsync(id, ask, new TimeBudget(time, timeout), cancellationToken)
-                    : ask(routes.Here(id))
+                    ? routes.CallAsync(id, saga => ask(saga, budget.Left), budget, cancellationToken)
+                    : ask(routes.Here(id), timeout)
             );
         }
         finally

@@ -97,7 +97,7 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("coordinates"), ResponseTimeout("00:00:05")]
     Task<bool> CoordinatesAsync(TransactionId transaction) => throw new NotSupportedException();
 
-    /// <summary>Whether a saga's grain is active on this node.</summary>
+    /// <summary>For nodes of 0.3.0, which then use a stand-in. Later releases always answer false.</summary>
     [Alias("runs-saga"), ResponseTimeout("00:00:05")]
     Task<bool> RunsSagaAsync(string id) => throw new NotSupportedException();
 
