@@ -10,10 +10,14 @@ namespace GrainDb.Engine.Storage;
 /// Moves what a crash has left in the journal to the logs, before any of them is opened. It can be repeated after a
 /// crash at any point, because the journal is emptied last.
 /// </summary>
-internal sealed class JournalReplay(IWalFileSystem files, string directory, ReplicaManifest manifest, ILogger logger)
+internal sealed class JournalReplay(
+    IWalFileSystem files,
+    string path,
+    Func<RangeId, string> directoryOf,
+    ReplicaManifest manifest,
+    ILogger logger
+)
 {
-    private readonly string _path = Path.Combine(directory, Journal.FileName);
-
     /// <exception cref="IOException">A file cannot be read or written. Nothing is lost.</exception>
     public void Run()
     {
@@ -25,8 +29,7 @@ internal sealed class JournalReplay(IWalFileSystem files, string directory, Repl
         catch (IOException exception)
         {
             throw new IOException(
-                $"the journal cannot be replayed: {exception.Message}. If that lasts, move that file away: "
-                    + "other replicas or `graindb recover` make up for it",
+                $"the journal cannot be replayed: {exception.Message}. Make room or check the disk, and keep all files of this node",
                 exception
             );
         }
@@ -37,7 +40,7 @@ internal sealed class JournalReplay(IWalFileSystem files, string directory, Repl
         List<JournalTail> tails;
         try
         {
-            tails = JournalReader.ReadTails(files, _path);
+            tails = JournalReader.ReadTails(files, path);
         }
         catch (WalCorruptionException damage)
         {
@@ -48,14 +51,14 @@ internal sealed class JournalReplay(IWalFileSystem files, string directory, Repl
         foreach (var tail in tails.Where(tail => manifest.Find(tail.Place.Range)?.Id == tail.Place.Replica))
         {
             using var records = tail.ToBatch();
-            if (!tail.Place.TryWrite(files, DirectoryOf(tail.Place.Range), records))
+            if (!tail.Place.TryWrite(files, directoryOf(tail.Place.Range), records))
             {
                 NodeStorageLog.JournalLost(logger, $"the log of range {tail.Place.Range} lacks its last segment", 1);
                 Distrust([tail.Place.Range]);
             }
         }
 
-        Journal.EmptyFile(files, _path);
+        Journal.EmptyFile(files, path);
     }
 
     /// <summary>Nobody knows which logs had a tail. Only one that was closed certainly had none.</summary>
@@ -68,14 +71,14 @@ internal sealed class JournalReplay(IWalFileSystem files, string directory, Repl
             .ToList();
         NodeStorageLog.JournalLost(logger, damage.Message, open.Count);
         Distrust(open);
-        if (files.FileExists(_path))
-            files.Rename(_path, $"{_path}.damaged");
+        if (files.FileExists(path))
+            files.Rename(path, $"{path}.damaged");
         manifest.SetJournal(exists: false);
     }
 
     private bool MayLackTail(RangeId range)
     {
-        var replica = DirectoryOf(range);
+        var replica = directoryOf(range);
         try
         {
             return !files.DirectoryExists(replica)
@@ -95,10 +98,8 @@ internal sealed class JournalReplay(IWalFileSystem files, string directory, Repl
     private void Distrust(List<RangeId> ranges)
     {
         var byFamily = ranges.ToLookup(range => manifest.Find(range)!.IsEventual);
-        foreach (var range in byFamily[false].Where(range => files.DirectoryExists(DirectoryOf(range))))
-            ReplicaFiles.GiveVoteUp(files, DirectoryOf(range), range, manifest.Find(range)!.Id);
+        foreach (var range in byFamily[false].Where(range => files.DirectoryExists(directoryOf(range))))
+            ReplicaFiles.GiveVoteUp(files, directoryOf(range), range, manifest.Find(range)!.Id);
         manifest.SetForgotten(byFamily[true], hasForgotten: true);
     }
-
-    private string DirectoryOf(RangeId range) => Path.Combine(directory, "ranges", range.ToString());
 }

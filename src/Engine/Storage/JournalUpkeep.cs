@@ -21,6 +21,7 @@ internal sealed class JournalUpkeep(
     private const int FreeLaps = 4;
 
     private int _rounds;
+    private bool _hasDeletions;
 
     public override LoopStage Stage => LoopStage.Replicas;
 
@@ -38,7 +39,8 @@ internal sealed class JournalUpkeep(
     private void Keep()
     {
         var journal = turns.Journal;
-        if (storage.TakeDeletions() || !journal.IsOpen)
+        _hasDeletions |= storage.TakeDeletions();
+        if (_hasDeletions || !journal.IsOpen)
             Restart(journal);
         else if (++_rounds % RoundsPerLap == 0)
             journal.EndLap();
@@ -50,6 +52,7 @@ internal sealed class JournalUpkeep(
     private void Restart(Journal journal)
     {
         journal.Empty();
+        _hasDeletions = false;
         if (storage.Room.CheckRoom(FreeLaps * journal.Sizes.LapBytes) is not null)
             return;
         storage.CreateJournal();

@@ -313,7 +313,7 @@ internal sealed class NodeStorage
                 _manifest.Unlist(range, replica);
             }
 
-            new JournalReplay(Files, _node.DataDirectory, _manifest, _logger).Run();
+            new JournalReplay(Files, JournalPath, DirectoryOf, _manifest, _logger).Run();
             CreateMetaReplica();
             if (!_manifest.IsRaised || _identity.DatabaseId is null)
                 Admission = _admission.Task;

@@ -58,7 +58,13 @@ internal sealed class JournalRig : IDisposable
     public WriteAheadLog this[int log] => _logs[log];
 
     public static void Replay(FaultyFileSystem disk) =>
-        new JournalReplay(disk, Node, ReplicaManifest.Load(disk, Node), NullLogger.Instance).Run();
+        new JournalReplay(
+            disk,
+            JournalPath,
+            range => $"{Node}/ranges/{range}",
+            ReplicaManifest.Load(disk, Node),
+            NullLogger.Instance
+        ).Run();
 
     public static bool Votes(FaultyFileSystem disk, int log) =>
         PromiseOf(disk, log).Read()!.ReplicaState == (byte)ReplicaState.Member;
