@@ -51,8 +51,9 @@ public sealed class ForecastTests
                 .SequenceEqual(few.Nodes, StringComparer.Ordinal)
         );
         var home = cluster.Nodes.ToList().FindIndex(node => few.On(node.Name) is not null);
-        var logged = cluster.Service<LocalRanges>(home).Find(few.Id)!.Replica.LoggedBytes;
-        // As a crash would leave the files.
+        var logged = cluster.Service<LocalRanges>(home).Find(few.Id)!.Replica.Log.BytesToCopy;
+        // As a crash and its replay would leave the files.
+        cluster.Service<NodeStorage>(home).Journal.EndLap();
         Assert.InRange(cluster.Service<NodeStorage>(home).EstimateBytes(few.Id), logged * 0.9, logged * 1.1);
         if (isIdle)
             await cluster.Service<ReplicaHost>(home).UnloadAsync(few.Id, CancellationToken);
