@@ -13,7 +13,7 @@
 # and then checks that all keys are there. ROUNDS (5), KEYS (1000000), RANGES (4), BASE_PORT (28200).
 # Before each kill keys are overwritten at random for WRITE_SECONDS (3), so that every range has log to replay.
 # DATA names a directory that is kept, and used again without filling it when it holds a cluster. BINARY: see
-# deploy/local-cluster.sh.
+# deploy/local-cluster.sh. CONFIGURATION (Release) is that of the load tool.
 # Exit codes: 0 done, 1 a node did not come back or a key is missing, 2 wrong use.
 # For Linux.
 set -euo pipefail
@@ -27,7 +27,7 @@ read -ra killed <<<"${KILL:-1 2 3}"
 base=${BASE_PORT:-28200}
 patience=60
 keyspace=restart
-loadtool=$repository/test/Tools/LoadTool/bin/Release/net10.0/loadtool
+loadtool=$repository/test/Tools/LoadTool/bin/${CONFIGURATION:-Release}/net10.0/loadtool
 
 [ $# = 0 ] || { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2; exit 2; }
 say() { printf '%s\n' "$*"; }
