@@ -52,7 +52,7 @@ internal sealed class RemoteLeader(
         );
 
     /// <param name="call">What is sent.</param>
-    /// <param name="send">Calls a node, and gets when the attempt began. Its answer may be <see cref="NotLed"/>.</param>
+    /// <param name="send">Calls a node, and gets when the attempt began. It may answer <see cref="NotLed"/>.</param>
     public async ValueTask<TResult> AskNodeAsync<TCall, TResult>(
         TCall call,
         Func<string, TCall, long, ValueTask<TResult>> send

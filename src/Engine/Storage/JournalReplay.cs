@@ -29,7 +29,8 @@ internal sealed class JournalReplay(
         catch (IOException exception)
         {
             throw new IOException(
-                $"the journal cannot be replayed: {exception.Message}. Make room or check the disk, and keep all files of this node",
+                $"the journal cannot be replayed: {exception.Message}. "
+                    + "Make room or check the disk, and keep all files of this node",
                 exception
             );
         }

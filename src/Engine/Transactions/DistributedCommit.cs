@@ -424,8 +424,8 @@ internal sealed class DistributedCommit
         };
 
     /// <summary>
-    /// Returns the earliest expiry among the keys that the other ranges evaluate or change; zero if none expires. The anchor
-    /// checks its own keys.
+    /// Returns the earliest expiry among the keys that the other ranges evaluate or change; zero if none expires.
+    /// The anchor checks its own keys.
     /// </summary>
     private Timestamp EarliestExpiry()
     {

@@ -32,7 +32,7 @@ internal sealed class RangeParts(TransactRequest request, Func<string, IKeyspace
         return participants;
     }
 
-    /// <param name="stamped">The part that stores the idempotency key, as <see cref="TransactionCoordinator"/> has it.</param>
+    /// <param name="stamped">Stores the idempotency key, as <see cref="TransactionCoordinator"/> has it.</param>
     private bool TryAddWrites(out Part? stamped)
     {
         (stamped, var least) = (null, ReadOnlyMemory<byte>.Empty);
@@ -68,7 +68,7 @@ internal sealed class RangeParts(TransactRequest request, Func<string, IKeyspace
         return true;
     }
 
-    /// <summary>Reads must add no lock under snapshot isolation, and a range that is only read needs no record.</summary>
+    /// <summary>Reads must add no lock under snapshot isolation. A range that is only read needs no record.</summary>
     private bool TryAddReads()
     {
         for (var i = 0; i < request.Reads.Count; i++)

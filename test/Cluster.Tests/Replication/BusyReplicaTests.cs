@@ -38,7 +38,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
             await WatchedRange.FindAsync(_cluster, "default")
         );
         using var disk = _cluster.HangFiles(0, busy.Id);
-        var writing = _cluster.PutAsync(0, busy.Keyspace, "k", TestedCluster.LargeValue); // its sync keeps the replica's turn
+        var writing = _cluster.PutAsync(0, busy.Keyspace, "k", TestedCluster.LargeValue); // its sync keeps it busy
         var calls = _cluster.Service<AcceptorCalls>(0);
         var node = _cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>(_cluster.Service<NodeOptions>(0).Name);
         Task<AppendAnswer> repeated;

@@ -125,9 +125,9 @@ load() { # side case seconds
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
         */hashed) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
         */eventual)
-            # Each put adds a sibling. With the same keys the faster side would get the larger states, and then refusals.
-            KEYS=$((50 * KEYS)) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace eventual --consistency quorum \
-                --seed "$RANDOM"
+            # Each put adds a sibling. With the same keys the faster side would get larger states, and then refusals.
+            KEYS=$((50 * KEYS)) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace eventual \
+                --consistency quorum --seed "$RANDOM"
             ;;
         */orders)
             "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
