@@ -61,8 +61,6 @@ public sealed class ResolutionQueue(
     public async Task<bool> ResolveAsync(Resolution resolution, IReadOnlyList<RangeId> participants)
     {
         ArgumentNullException.ThrowIfNull(participants);
-        if (participants is [var only])
-            return await EnqueueAsync(new(only, IsForSettled: false), resolution);
         var confirmed = await Task.WhenAll(
             participants.Select(range => EnqueueAsync(new Destination(range, IsForSettled: false), resolution))
         );
