@@ -38,7 +38,7 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.SkipRefresh), nameof(Scenario.None), 21)]
     [InlineData(nameof(CoordinatorFaults.ForgetPrepareTimestamps), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(CoordinatorFaults.RecoverWithoutAnchor), nameof(Scenario.LateDecision), 36)]
-    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.ClocksApart), 2)]
+    [InlineData(nameof(CoordinatorFaults.NoReadValidation), nameof(Scenario.ClocksApart), 7)]
     [InlineData(nameof(CoordinatorFaults.EvaluateWithoutLock), nameof(Scenario.ClocksApart), 20)]
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 4)]
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]
