@@ -78,6 +78,13 @@ internal sealed class DamagedReplicas(
     /// </summary>
     public async Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps)
     {
+        // Right after a recovery the old leader may still run, and can commit nothing.
+        if (
+            catalog.Current is { } view
+            && FindUnfilled(view, range) is { } replaced
+            && (replaced.Holder, replaced.Source.Node) == (range, nodes.Self)
+        )
+            await store.StopAsync(range);
         if (host.FindLeader(range) is { } leader)
             return await leader.GiveUpAsync(gaps);
         if (
