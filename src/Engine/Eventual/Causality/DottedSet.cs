@@ -81,6 +81,8 @@ public sealed class DottedSet : IEquatable<DottedSet>
     public DottedSet Merge(DottedSet other)
     {
         ArgumentNullException.ThrowIfNull(other);
+        if (IsEmpty)
+            return other;
         var merged = new List<Sibling>(_siblings.Length + other._siblings.Length);
         var (left, right) = (0, 0);
         while (left < _siblings.Length || right < other._siblings.Length)

@@ -39,11 +39,7 @@ public sealed class WriteForwarding(
     {
         ArgumentNullException.ThrowIfNull(configuration);
         var last = NoReplica;
-        foreach (
-            var replica in configuration
-                .All.OrderBy(replica => replica.Node == node ? 0 : 1)
-                .Where(replica => replica.Node == node || isReachable(replica.Node))
-        )
+        foreach (var replica in Candidates(configuration.All, node))
         {
             if (await put(replica) is { } result)
             {
@@ -72,5 +68,20 @@ public sealed class WriteForwarding(
         }
 
         return last;
+    }
+
+    private IEnumerable<ReplicaDescriptor> Candidates(IReadOnlyList<ReplicaDescriptor> all, string node)
+    {
+        for (var index = 0; index < all.Count; index++)
+        {
+            if (all[index].Node == node)
+                yield return all[index];
+        }
+
+        foreach (var replica in all)
+        {
+            if (replica.Node != node && isReachable(replica.Node))
+                yield return replica;
+        }
     }
 }

@@ -53,12 +53,15 @@ internal sealed partial class EventualStore(Lock gate)
     /// <param name="before">Its present state, which the caller has read outside the gate.</param>
     /// <param name="encoded">The new state; null for none.</param>
     /// <param name="lsn">The record that brings it.</param>
-    public void Set(ReadOnlyMemory<byte> key, KeySummary? before, byte[]? encoded, Lsn lsn)
+    public void Set(ReadOnlyMemory<byte> key, KeySummary? before, byte[]? encoded, Lsn lsn) =>
+        Set(key, before, encoded is null ? null : ToStored(key, DottedSetCodec.Decode(encoded), encoded, lsn));
+
+    public static StoredKey ToStored(ReadOnlyMemory<byte> key, DottedSet set, byte[] encoded, Lsn lsn) =>
+        new(encoded, HashOf(key, set), lsn, DeadFrom(set), set.Siblings.Count);
+
+    /// <summary>Replaces the state of a key, or forgets the key.</summary>
+    public void Set(ReadOnlyMemory<byte> key, KeySummary? before, StoredKey? stored)
     {
-        var stored =
-            encoded is not null && DottedSetCodec.Decode(encoded) is var set
-                ? new StoredKey(encoded, HashOf(key, set), lsn, DeadFrom(set), set.Siblings.Count)
-                : null;
         Table.Set(key, stored ?? (Stack is null ? null : StoredKey.Forgotten));
         if (before is { } old)
             Count(key, old, -1);
@@ -93,10 +96,11 @@ internal sealed partial class EventualStore(Lock gate)
     /// <summary>Hashes a key with its context and its siblings: what two replicas must agree on.</summary>
     private static ulong HashOf(ReadOnlyMemory<byte> key, DottedSet set)
     {
-        var writer = new PayloadWriter();
+        const int MaxDotBytes = 16 + Mvcc.Varint.MaxBytes;
+        var writer = PayloadWriter.OfThread((set.Context.Count + set.Siblings.Count) * MaxDotBytes);
         VersionVectorCodec.Write(writer, set.Context);
-        foreach (var sibling in set.Siblings)
-            writer.Dot(sibling.Dot);
+        for (var index = 0; index < set.Siblings.Count; index++)
+            writer.Dot(set.Siblings[index].Dot);
 
         return XxHash3.HashToUInt64(writer.Written, unchecked((long)XxHash3.HashToUInt64(key.Span)));
     }

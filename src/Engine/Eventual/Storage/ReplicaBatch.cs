@@ -17,12 +17,12 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     /// <summary>A batch takes no more work when it has read so much. The next one should not wait long.</summary>
     private const int MaxReadBytes = 4 << 20;
 
-    private readonly Dictionary<ReadOnlyMemory<byte>, (byte[]? State, Lsn Lsn)> _changed = new(KeyComparer.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, StoredKey?> _changed = new(KeyComparer.Instance);
     private readonly List<(Lsn Lsn, byte[] Encoded)> _conflicts = [];
     private readonly List<(RequestResult Result, Timestamp Logged)> _requests = [];
-    private readonly Dictionary<string, RequestResult> _requestsByKey = new(StringComparer.Ordinal);
     private readonly List<(Lsn Lsn, ReadOnlyMemory<byte> Key, Dot Winner)> _dismissed = [];
     private readonly Dictionary<ReadOnlyMemory<byte>, KeySummary?> _before = new(KeyComparer.Instance);
+    private Dictionary<string, RequestResult>? _requestsByKey;
     private Timestamp _lastLogged;
     private long _readBytes;
 
@@ -43,7 +43,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     /// <summary>The state of a key.</summary>
     public DottedSet Current(ReadOnlyMemory<byte> key)
     {
-        var state = _changed.TryGetValue(key, out var changed) ? changed.State : Read(key)?.Encoded;
+        var state = _changed.TryGetValue(key, out var changed) ? changed?.Encoded : Read(key)?.Encoded;
         return state is null ? DottedSet.Empty : DottedSetCodec.Decode(state);
     }
 
@@ -51,7 +51,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     public bool Changes(ReadOnlyMemory<byte> key) => _changed.ContainsKey(key);
 
     /// <summary>The state that the batch has set for a key, encoded.</summary>
-    public byte[] EncodedOf(ReadOnlyMemory<byte> key) => _changed[key].State!;
+    public byte[] EncodedOf(ReadOnlyMemory<byte> key) => _changed[key]!.Encoded;
 
     /// <summary>Replaces the state of a key; its record is at <see cref="Next"/>.</summary>
     /// <returns>False: it does not fit a record. Nothing was changed.</returns>
@@ -65,7 +65,8 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         var payload = PayloadWriter.OfThread(state.Length);
         payload.Sized(key.Span);
         payload.Bytes(state);
-        _changed[key.ToArray()] = (state, Add(EventualRecordType.State, payload.Written));
+        var lsn = Add(EventualRecordType.State, payload.Written);
+        _changed[key.ToArray()] = EventualStore.ToStored(key, set, state, lsn);
         return true;
     }
 
@@ -77,13 +78,13 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     }
 
     /// <summary>The result of a request that the batch adds.</summary>
-    public RequestResult? FindRequest(string key) => _requestsByKey.GetValueOrDefault(key);
+    public RequestResult? FindRequest(string key) => _requestsByKey?.GetValueOrDefault(key);
 
     public void Remember(RequestResult request)
     {
         Add(EventualRecordType.Request, RequestResultCodec.Encode(request));
         _requests.Add((request, _lastLogged));
-        _requestsByKey[request.Stamp.Key] = request;
+        (_requestsByKey ??= new(StringComparer.Ordinal))[request.Stamp.Key] = request;
     }
 
     /// <summary>Removes the conflicts that a write ended from the list.</summary>
@@ -128,7 +129,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         if (hasRoom(Records.Bytes.Length + payload.Length + MaxFrameBytes))
             Add(EventualRecordType.Forget, payload.Written);
         foreach (var key in keys)
-            _changed[key] = (null, Lsn.Zero);
+            _changed[key] = null;
     }
 
     /// <summary>
@@ -142,13 +143,12 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         var set = DottedSetCodec.Decode(dead.Encoded);
         if (set.StoredBytes * 2 < key.Length + dead.Encoded.Length)
             return 0;
-        var state = DottedSetCodec.Encode(
-            DottedSet.Of(
-                set.Context,
-                [.. set.Siblings.Select(each => new Sibling(each.Dot, each.Timestamp, true, Timestamp.Zero, default))]
-            )
+        var shed = DottedSet.Of(
+            set.Context,
+            [.. set.Siblings.Select(each => new Sibling(each.Dot, each.Timestamp, true, Timestamp.Zero, default))]
         );
-        _changed[key] = (state, dead.Lsn);
+        var state = DottedSetCodec.Encode(shed);
+        _changed[key] = EventualStore.ToStored(key, shed, state, dead.Lsn);
         return dead.Encoded.Length - state.Length;
     }
 
@@ -157,8 +157,8 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
     {
         foreach (var (request, logged) in _requests)
             requests.Add(request, logged);
-        foreach (var (key, (state, lsn)) in _changed)
-            store.Set(key, _before[key], state, lsn);
+        foreach (var (key, stored) in _changed)
+            store.Set(key, _before[key], stored);
 
         foreach (var (lsn, encoded) in _conflicts)
             conflicts.Add(lsn, encoded);
