@@ -8,33 +8,33 @@ namespace GrainDb.Api.Keys;
 public abstract record KeyOperand
 {
     [Required]
-    public string? Keyspace { get; init; }
+    public string? Keyspace { get; set; }
 
     [Description("The key as text.")]
-    public string? Key { get; init; }
+    public string? Key { get; set; }
 
     [Description("The key as base64url, for arbitrary bytes. Replaces key.")]
-    public string? Key64 { get; init; }
+    public string? Key64 { get; set; }
 }
 
 /// <summary>A value to store: exactly one of value, json and value64.</summary>
 public abstract record PutOperand : KeyOperand
 {
     [Description("The value as text, stored as UTF-8. Give exactly one of value, json and value64.")]
-    public string? Value { get; init; }
+    public string? Value { get; set; }
 
     [Description("The value as any JSON, stored with the same bytes as here.")]
-    public JsonElement Json { get; init; }
+    public JsonElement Json { get; set; }
 
     [Description("The value as base64 or base64url.")]
-    public string? Value64 { get; init; }
+    public string? Value64 { get; set; }
 
     [Description(
         "Media type. By default text/plain for value, application/json for json, "
             + "and application/octet-stream for value64."
     )]
-    public string? ContentType { get; init; }
+    public string? ContentType { get; set; }
 
     [Description("Time to live, like 60s, 15m, 1h or 7d; or keep, for the expiry that a strong key has.")]
-    public string? Ttl { get; init; }
+    public string? Ttl { get; set; }
 }
