@@ -19,13 +19,19 @@ internal enum LetterKind : byte
 /// <param name="Ticket">Names the request among those of all processes of its node.</param>
 /// <param name="Range">The id of a request's range.</param>
 /// <param name="Body">What the request's own call would carry.</param>
-[GenerateSerializer, Immutable, Alias("graindb.letter")]
+[GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("graindb.letter")]
 internal readonly record struct Letter(
     [property: Id(0)] LetterKind Kind,
     [property: Id(1)] long Ticket,
     [property: Id(2)] long Range,
-    [property: Id(3)] object? Body
-);
+    object? Body
+)
+{
+    [Id(3)]
+    private LetterBody Packed { get; init; } = new(Body);
+
+    public object? Body => Packed.Value;
+}
 
 /// <summary>The letters that one node had for another.</summary>
 [GenerateSerializer, Immutable, Alias("graindb.envelope")]
