@@ -9,8 +9,9 @@
 # Only on GrainDb, at the leader: lone (puts of one client), tail (puts at half of the slowest side's rate),
 # contended (transfers between 20 accounts).
 #
-# Prints medians of ROUNDS (5) rounds of SECS (4) seconds, after WARM (15) seconds. Transfers and orders get twice the
-# time, and three times the warm-up. Values have 256 bytes. KEYS (20000), BASE_PORT (28000), CONFIGURATION (Release).
+# Prints medians of ROUNDS (5) rounds of SECS (4) seconds. Transfers and orders get twice the time. Before that, rounds
+# of WARM (10) seconds run until the nodes hardly compile any more.
+# Values have 256 bytes. KEYS (20000), BASE_PORT (28000), CONFIGURATION (Release).
 # For GrainDb it also prints what one operation costs all nodes, by their /metrics: flushes, Orleans' messages between
 # nodes, work items of the pool, and allocated KB. These counts vary less than the rates.
 # SIDES (graindb partitions postgres multiplexed redis etcd): `partitions` is graindb with 32 of them, and `multiplexed`
@@ -46,12 +47,12 @@ row case side "a second" "first/this" "server us" "p50 ms" "p99 ms" flushes mess
 for each in "${cases[@]}"; do
     mapfile -t able < <(for side in "${sides[@]}"; do ! can_run "$side" "$each" || echo "$side"; done)
     [ "${#able[@]}" -gt 0 ] || continue
-    warm=${WARM:-15} each_round=$SECS
-    [[ ! $each =~ transfer|orders ]] || warm=$((3 * warm)) each_round=$((2 * SECS))
+    each_round=$SECS
+    [[ ! $each =~ transfer|orders ]] || each_round=$((2 * SECS))
     for side in "${able[@]}"; do
-        seconds=$warm
+        seconds=${WARM:-10}
         is_graindb "$side" || [[ $each =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
-        CHECK=1 measure "$side" "${each/tail/put}" "$seconds"
+        warm_up "$side" "${each/tail/put}" "$seconds"
     done >"$scratch/warm"
     half_load=$(sort -n "$scratch/warm" | awk 'NR == 1 { printf "%d", $1 / 2 }')
     for round in $(seq "$ROUNDS"); do

@@ -88,8 +88,11 @@ load_dotnet() { # side work tasks seconds
     echo "$line"
 }
 
+# Each round starts the load tool anew. It must not compile its methods again while it measures.
+run_loadtool() { DOTNET_TieredCompilation=0 "$loadtool" "$@"; }
+
 load_loadtool() { # urls work seconds options...
-    "$loadtool" run --endpoints "$1" --workload "$2" --duration "$3s" --warmup 1s --keys "$KEYS" "${@:4}" |
+    run_loadtool run --endpoints "$1" --workload "$2" --duration "$3s" --warmup 1s --keys "$KEYS" "${@:4}" |
         awk -v work="$2" '$1 == work { print "rate=" $2, "p50=" $6, "p99=" $8, "errors=" $5, "warmup=1" }'
 }
 
@@ -118,10 +121,7 @@ load() { # side case seconds
         etcd/*) "$scratch/client" -endpoints "$(etcd_leader)" -work "$2" -seconds "$3" -keys "$keys" ;;
         */transfer) load_loadtool "$(leader "$1" transfer)" transfer "$3" ;;
         */contended) load_loadtool "$(leader "$1" transfer)" transfer "$3" --accounts 20 --keyspace contended ;;
-        */tail)
-            # Each round starts the load tool anew. It must not compile its methods again while it measures.
-            DOTNET_TieredCompilation=0 load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load"
-            ;;
+        */tail) load_loadtool "$(leader "$1" default)" put "$3" --rate "$half_load" ;;
         */spread) load_loadtool "$(urls "${port[$1]}")" put "$3" ;;
         */hashed) load_loadtool "$(urls "${port[$1]}")" put "$3" --keyspace partitions ;;
         */eventual)
@@ -130,7 +130,7 @@ load() { # side case seconds
                 --consistency quorum --seed "$RANDOM"
             ;;
         */orders)
-            "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
+            run_loadtool orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
                 /per second/ { rate = $(NF - 2) }
                 /^start to end/ { print "rate=" rate, "p50=" $5, "p99=" $11, "errors=0" }'
             ;;
@@ -168,4 +168,23 @@ measure() { # side case seconds: prints operations a second, the servers' micros
             printf " %s", known ? sprintf(i <= 2 ? "%.2f" : "%.0f", (count[i + 4] - count[i]) / operations) : "-"
         print ""
     }' "$scratch/report"
+}
+
+compiling_milliseconds() { # side: of all nodes so far; 0 for another database
+    { ! is_graindb "$1" || curl -fsS "http://127.0.0.1:[${port[$1]}-$((port[$1] + 2))]/metrics"; } |
+        awk '/^dotnet_jit_compilation_time_seconds_total/ { sum += $2 } END { printf "%d", 1000 * sum }'
+}
+
+# Loads a side again and again, until its nodes compile for less than a tenth of the time. Prints the last measurement.
+warm_up() { # side case seconds
+    local before result most_rounds=20
+    for _ in $(seq "$most_rounds"); do
+        before=$(compiling_milliseconds "${1/partitions/graindb}")
+        result=$(CHECK=1 measure "$@")
+        [ $(($(compiling_milliseconds "${1/partitions/graindb}") - before)) -lt $((3 * 100 * $3)) ] || continue
+        echo "$result"
+        return
+    done
+    echo "compare-peers: $1 still compiles after $most_rounds rounds of $2; raise WARM" >&2
+    exit 1
 }
