@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using GrainDb.Client;
 using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Scenarios;
 using Xunit;
 
 namespace GrainDb.Faults.Keys;
@@ -9,7 +11,7 @@ namespace GrainDb.Faults.Keys;
 /// <summary>No call of <see cref="GrainDbClient"/> that said <c>NotApplied</c> or "no" has an effect.</summary>
 public sealed class ClientOutcomesTests : IDisposable
 {
-    private static readonly int Kills = Effort.Of(5, 50);
+    private const int LeastKills = 15;
 
     private readonly ConcurrentBag<(ClientWrite Write, string Name, Said Said)> _calls = [];
     private readonly ConcurrentDictionary<int, Task> _preparations = [];
@@ -47,7 +49,8 @@ public sealed class ClientOutcomesTests : IDisposable
             using var steady = new GrainDbClient($"{url};Timeout=60");
             var writes = (await ClientWrites.CreateAsync(url, steady, Token)).All().ToList();
             var workers = writes.Select((write, index) => WorkAsync(write, index, [hasty, hasty, steady])).ToList();
-            for (var kills = 0; kills < Kills; kills++)
+            var kills = 0;
+            for (var clock = Stopwatch.StartNew(); kills < LeastKills || clock.Elapsed < FaultRun.Duration; kills++)
             {
                 // Workers end early only by failing.
                 await await Task.WhenAny([.. workers, CallsEndAsync(2 * writes.Count)]).WaitAsync(Hanging.Limit, Token);
@@ -71,7 +74,7 @@ public sealed class ClientOutcomesTests : IDisposable
                 await WithEffectAsync(Said.Unknown)
             );
             Report.Say(
-                $"{Kills} kills, {writes.Count} kinds of writes: "
+                $"{kills} kills, {writes.Count} kinds of writes: "
                     + string.Join(", ", _calls.CountBy(call => call.Said).Select(said => $"{said.Value} {said.Key}"))
                     + $"; of the unknown, {doubted.Count} of {doubted.CountBy(call => call.Kind).Count()} kinds applied"
             );

@@ -56,7 +56,7 @@ public sealed class LockUnderFaultsTests
 
             await PauseNodesAsync([node], FaultRun.LeaseSurelyOver);
             await OutlastOutageAsync(cluster.Others(node));
-        } while (clock.Elapsed < (FaultRun.Duration ?? TimeSpan.FromMinutes(5)));
+        } while (rounds < FaultRun.Nodes || clock.Elapsed < FaultRun.Duration);
 
         await TakeTurnsAsync();
         holders.RequireAllRunning();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using GrainDb.Faults.Scenarios;
 using GrainDb.OrleansApp;
 using Xunit;
 using static GrainDb.Faults.Providers.OwnNodeSilos;
@@ -12,7 +13,6 @@ public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisp
     private const int Grains = 1000;
     private const int Callers = 24;
 
-    private static readonly TimeSpan Duration = TimeSpan.FromMinutes(5);
     private static readonly int[] Reminded = [.. Enumerable.Range(0, Grains).Where(grain => grain % 25 == 0)];
 
     private readonly OwnNodeSilos _cluster = new();
@@ -36,7 +36,7 @@ public sealed class SilosUnderFaultsTests(ITestOutputHelper output) : IAsyncDisp
         try
         {
             var clock = Stopwatch.StartNew();
-            for (var turn = 0; turn < 3 || clock.Elapsed < Duration; turn++)
+            for (var turn = 0; turn < 3 || clock.Elapsed < FaultRun.Duration; turn++)
             {
                 await DisturbAsync(
                     _cluster.Silos[turn % 3],

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using GrainDb.Faults.Clusters;
+using GrainDb.Faults.Scenarios;
 using GrainDb.OrleansApp;
 using Xunit;
 
@@ -29,7 +30,7 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
 
     [LongFact]
     public async Task Each_subscriber_gets_its_events_in_order_or_they_are_listed_as_skipped() =>
-        Assert.Empty(await RunAsync(TimeSpan.FromSeconds(Effort.Of(30, 180)), kills: true));
+        Assert.Empty(await RunAsync(FaultRun.Duration ?? TimeSpan.FromSeconds(90), kills: true));
 
 #if DEBUG
     [LongFact]
@@ -131,9 +132,9 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
     private async Task KillAsync(Random random, CancellationToken enough)
     {
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(20));
-        while (await pace.WaitForNextTickAsync(Token) && !enough.IsCancellationRequested)
+        for (var turn = 1; await pace.WaitForNextTickAsync(Token) && !enough.IsCancellationRequested; turn++)
         {
-            var (place, fault) = (random.Next(3), random.Next(4));
+            var (place, fault) = (random.Next(3), turn % 4);
             var (silo, other) = (_silos[place], (place + 1) % 3);
             output.WriteLine($"{DateTime.Now:T}: fault {fault} of {silo.Name}, after {_committed.Count} events");
             Action[] faults = [silo.Process.Kill, silo.Process.Kill, silo.Process.Pause, silo.Process.Terminate];
