@@ -200,17 +200,20 @@ internal sealed partial class ReplicatedLog
         {
             lock (_gate)
                 progress = Progressed();
-            if (
-                await WaitUntilAsync(() => catchingUp.IsCancellationRequested || HaveCaughtUp(), timeout)
-                && !catchingUp.IsCancellationRequested
-            )
-                return true;
+            var isOver = await WaitUntilAsync(() => IsInVain() || HaveCaughtUp(), timeout);
             lock (_gate)
             {
-                if (_ended is not null || catchingUp.IsCancellationRequested || progress == Progressed())
+                if (isOver)
+                    return !IsInVain();
+                if (_ended is not null || IsInVain() || progress == Progressed())
                     return false;
             }
         } while (true);
+
+        // A newcomer is lost if its files are damaged, or if an earlier leader has created another one in its place.
+        bool IsInVain() =>
+            catchingUp.IsCancellationRequested
+            || Array.Exists(newcomers, newcomer => _peers.GetValueOrDefault(newcomer.Id) is { IsLost: true });
 
         bool HaveCaughtUp() =>
             Array.TrueForAll(newcomers, newcomer =>

@@ -270,6 +270,25 @@ public sealed class ReplicatedRangeTests
     }
 
     [Fact]
+    public void A_change_of_the_voters_does_not_wait_for_a_newcomer_that_is_lost()
+    {
+        var trio = new ReplicaTrio();
+        var leader = Start(trio, "node1");
+        var began = trio.Time.GetTimestamp();
+
+        var failure = trio.Run(
+            leader.ChangeMembershipAsync(
+                [ReplicaTrio.IdOf("node1"), ReplicaTrio.IdOf("node2"), new("node3", Guid.AllBitsSet)],
+                TimeSpan.FromSeconds(5),
+                TestContext.Current.CancellationToken
+            )
+        );
+
+        Assert.Equal("the new replicas do not catch up", failure?.Detail);
+        Assert.InRange(trio.Time.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
     public void A_change_of_the_voters_is_not_logged_when_no_quorum_answers()
     {
         var trio = new ReplicaTrio();
