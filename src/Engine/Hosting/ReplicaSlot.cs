@@ -113,7 +113,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             GcThreshold = figures.GcThreshold,
             Applied = replica.AppliedLsn,
             Snapshot = acceptor.Applier.NewestSnapshot,
-            HotKey = heat is null ? null : leader!.ToUserKey(heat.Hottest).ToArray(),
+            HotKey = heat?.FindHotKey(leader!.Partitioning),
             HotKeyShare = heat?.Share ?? 0,
             Undecided = leader?.FindUndecided(),
             Configuration = acceptor.Configuration,

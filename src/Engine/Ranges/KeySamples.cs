@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Keyspaces;
 
 namespace GrainDb.Engine.Ranges;
 
@@ -6,7 +7,14 @@ namespace GrainDb.Engine.Ranges;
 /// <param name="Middle">A routing key that divides the requests into about equal parts.</param>
 /// <param name="Hottest">The routing key with the most requests.</param>
 /// <param name="Share">The part of all requests that it has.</param>
-public sealed record RangeHeat(ReadOnlyMemory<byte> Middle, ReadOnlyMemory<byte> Hottest, double Share);
+public sealed record RangeHeat(ReadOnlyMemory<byte> Middle, ReadOnlyMemory<byte> Hottest, double Share)
+{
+    /// <summary>The user's key with the most requests; null if they are scans from a start that is no key.</summary>
+    public byte[]? FindHotKey(KeyspacePartitioning partitioning) =>
+        Hottest.Length > (partitioning == KeyspacePartitioning.Hash ? RoutingKey.HashBytes : 0)
+            ? RoutingKey.ToUserKey(partitioning, Hottest).ToArray()
+            : null;
+}
 
 /// <summary>
 /// A random sample of the keys of the requests in one period. Each request is as likely to be in it as any other

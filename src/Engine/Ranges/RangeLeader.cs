@@ -6,6 +6,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Recovery;
@@ -128,9 +129,8 @@ public sealed partial class RangeLeader
         }
     }
 
-    /// <summary>The user's key of a routing key.</summary>
-    public ReadOnlyMemory<byte> ToUserKey(ReadOnlyMemory<byte> routingKey) =>
-        RoutingKey.ToUserKey(_options.Partitioning, routingKey);
+    /// <summary>How its routing keys are made.</summary>
+    public KeyspacePartitioning Partitioning => _options.Partitioning;
 
     /// <summary>What the keys of the recent requests say; null if there were too few.</summary>
     public RangeHeat? Heat

@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Ranges;
+using GrainDb.Interfaces.Keyspaces;
 using Xunit;
 
 namespace GrainDb.Engine.Tests.Ranges;
@@ -28,6 +29,19 @@ public sealed class KeySamplesTests
         var heat = samples.Read()!;
         Assert.Equal("hot", Encoding.UTF8.GetString(heat.Hottest.Span));
         Assert.InRange(heat.Share, share - 0.15, share + 0.15);
+    }
+
+    [Theory]
+    [InlineData(KeyspacePartitioning.Hash, "", null)]
+    [InlineData(KeyspacePartitioning.Hash, "12345678", null)]
+    [InlineData(KeyspacePartitioning.Hash, "12345678k", "k")]
+    [InlineData(KeyspacePartitioning.Range, "", null)]
+    [InlineData(KeyspacePartitioning.Range, "k", "k")]
+    public void TheStartOfAPartitionIsNoHotKey(KeyspacePartitioning partitioning, string hottest, string? expected)
+    {
+        var key = new RangeHeat(default, Encoding.UTF8.GetBytes(hottest), 1).FindHotKey(partitioning);
+
+        Assert.Equal(expected, key is null ? null : Encoding.UTF8.GetString(key));
     }
 
     [Fact]
