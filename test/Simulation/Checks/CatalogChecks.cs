@@ -2,6 +2,7 @@ using System.Globalization;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Cluster;
@@ -21,6 +22,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     private readonly Dictionary<RangeId, string> _uses = [];
     private readonly Dictionary<RangeId, (Lsn Applied, RangeConfiguration Voters)> _committed = [];
     private readonly Dictionary<(RangeId Range, Epoch), Candidate> _epochs = [];
+    private readonly HashSet<Guid> _late = [];
 
     /// <summary>The newest catalog that any node has read.</summary>
     public CatalogSnapshot Newest { get; private set; } = null!;
@@ -110,7 +112,19 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>A node deletes the directory of a replica. A voter may go only if its files are damaged.</summary>
+    /// <summary>
+    /// A keyspace does not wait for a node that hangs. A leader may then miss a first voter before it is created, and
+    /// replace it.
+    /// </summary>
+    public void OnCreating(NodeProcess node, ReplicaCreation creation) =>
+        _late.UnionWith(
+            from planned in creation.Replicas
+            where planned.Initial.Contains(planned.Replica) && HasBeenLed(planned.Range)
+            where node.Storage.FindReplica(planned.Range) is null
+            select planned.Replica
+        );
+
+    /// <summary>A node deletes the directory of a replica. A voter may go only if it is damaged or came late.</summary>
     public void OnDeleting(NodeProcess node, string directory)
     {
         var range = new RangeId(long.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture));
@@ -118,7 +132,9 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
             return;
         NoteVoters(range);
         cluster.Expect(
-            Newest.IsDeleted(range) || _committed.GetValueOrDefault(range).Voters?.Contains(replica) != true,
+            Newest.IsDeleted(range)
+                || _late.Contains(replica)
+                || _committed.GetValueOrDefault(range).Voters?.Contains(replica) != true,
             $"a node deletes a voter of range {range}"
         );
     }

@@ -86,7 +86,11 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
         CallAsync(node, "measure", there => there.Node.Endpoint.MeasureAsync());
 
     public Task<Failure?> CreateReplicasAsync(string node, ReplicaCreation creation) =>
-        CallAsync(node, "create replicas", there => there.Node.Endpoint.CreateAsync(creation));
+        CallAsync(node, "create replicas", there =>
+        {
+            cluster.Checks.OnCreating(there, creation);
+            return there.Node.Endpoint.CreateAsync(creation);
+        });
 
     public Task<Failure?> RemoveReplicaAsync(string node, RangeId range, Guid replica, Epoch epoch)
     {
