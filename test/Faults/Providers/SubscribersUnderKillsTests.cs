@@ -30,7 +30,7 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
 
     [LongFact]
     public async Task Each_subscriber_gets_its_events_in_order_or_they_are_listed_as_skipped() =>
-        Assert.Empty(await RunAsync(FaultRun.Duration ?? TimeSpan.FromSeconds(90), kills: true));
+        Assert.Empty(await RunAsync(FaultRun.Duration ?? TimeSpan.Zero, kills: true));
 
 #if DEBUG
     [LongFact]
@@ -74,13 +74,24 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
             await JoinAsync(random.Next(), stream);
 
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        enough.CancelAfter(duration);
         await Task.WhenAll([
             .. Enumerable.Range(0, Streams).Select(stream => PublishAsync(stream, enough.Token)),
             ComeAndGoAsync(new(random.Next()), enough.Token),
-            kills ? KillAsync(new(random.Next()), enough.Token) : Task.CompletedTask,
+            DisturbAsync(),
         ]);
         return await CheckAsync();
+
+        async Task DisturbAsync()
+        {
+            try
+            {
+                await (kills ? KillAsync(new(random.Next()), duration) : Task.Delay(duration, Token));
+            }
+            finally
+            {
+                await enough.CancelAsync();
+            }
+        }
     }
 
     private async Task PublishAsync(int stream, CancellationToken enough)
@@ -129,12 +140,14 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
             _subscribers[$"{seed}"] = new(stream, Volatile.Read(ref _numbers), Leaves: false);
     }
 
-    private async Task KillAsync(Random random, CancellationToken enough)
+    private async Task KillAsync(Random random, TimeSpan duration)
     {
+        const int Kinds = 4;
+        var clock = Stopwatch.StartNew();
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(20));
-        for (var turn = 1; await pace.WaitForNextTickAsync(Token) && !enough.IsCancellationRequested; turn++)
+        for (var turn = 0; await pace.WaitForNextTickAsync(Token) && (turn < Kinds || clock.Elapsed < duration); turn++)
         {
-            var (place, fault) = (random.Next(3), turn % 4);
+            var (place, fault) = (random.Next(3), turn % Kinds);
             var (silo, other) = (_silos[place], (place + 1) % 3);
             output.WriteLine($"{DateTime.Now:T}: fault {fault} of {silo.Name}, after {_committed.Count} events");
             Action[] faults = [silo.Process.Kill, silo.Process.Kill, silo.Process.Pause, silo.Process.Terminate];
