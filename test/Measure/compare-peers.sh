@@ -49,11 +49,7 @@ for each in "${cases[@]}"; do
     [ "${#able[@]}" -gt 0 ] || continue
     each_round=$SECS
     [[ ! $each =~ transfer|orders ]] || each_round=$((2 * SECS))
-    for side in "${able[@]}"; do
-        seconds=${WARM:-10}
-        is_graindb "$side" || [[ $each =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
-        warm_up "$side" "${each/tail/put}" "$seconds"
-    done >"$scratch/warm"
+    warm_up "${each/tail/put}" "${able[@]}"
     half_load=$(sort -n "$scratch/warm" | awk 'NR == 1 { printf "%d", $1 / 2 }')
     for round in $(seq "$ROUNDS"); do
         for side in $(rotated "$round" "${able[@]}"); do

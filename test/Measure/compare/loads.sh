@@ -89,10 +89,9 @@ load_dotnet() { # side work tasks seconds
 }
 
 # Each round starts the load tool anew. It must not compile its methods again while it measures.
-run_loadtool() { DOTNET_TieredCompilation=0 "$loadtool" "$@"; }
-
 load_loadtool() { # urls work seconds options...
-    run_loadtool run --endpoints "$1" --workload "$2" --duration "$3s" --warmup 1s --keys "$KEYS" "${@:4}" |
+    DOTNET_TieredCompilation=0 \
+        "$loadtool" run --endpoints "$1" --workload "$2" --duration "$3s" --warmup 1s --keys "$KEYS" "${@:4}" |
         awk -v work="$2" '$1 == work { print "rate=" $2, "p50=" $6, "p99=" $8, "errors=" $5, "warmup=1" }'
 }
 
@@ -130,7 +129,7 @@ load() { # side case seconds
                 --consistency quorum --seed "$RANDOM"
             ;;
         */orders)
-            run_loadtool orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
+            "$loadtool" orders --endpoints "$(urls "${port[$1]}")" --duration "$3s" --warmup 0s --mix good | awk '
                 /per second/ { rate = $(NF - 2) }
                 /^start to end/ { print "rate=" rate, "p50=" $5, "p99=" $11, "errors=0" }'
             ;;
@@ -170,21 +169,30 @@ measure() { # side case seconds: prints operations a second, the servers' micros
     }' "$scratch/report"
 }
 
-compiling_milliseconds() { # side: of all nodes so far; 0 for another database
-    { ! is_graindb "$1" || curl -fsS "http://127.0.0.1:[${port[$1]}-$((port[$1] + 2))]/metrics"; } |
-        awk '/^dotnet_jit_compilation_time_seconds_total/ { sum += $2 } END { printf "%d", 1000 * sum }'
+compiling_milliseconds() { # side: of an average node so far; 0 for another database
+    local side=${1/partitions/graindb}
+    is_graindb "$side" || { echo 0 && return; }
+    curl -fsS "http://127.0.0.1:[${port[$side]}-$((port[$side] + 2))]/metrics" | awk '
+        /^dotnet_jit_compilation_time_seconds_total/ { sum += $2; nodes++ }
+        END { if (!nodes) exit 1; printf "%d", 1000 * sum / nodes }'
 }
 
-# Loads a side again and again, until its nodes compile for less than a tenth of the time. Prints the last measurement.
-warm_up() { # side case seconds
-    local before result most_rounds=20
+# Loads the sides in turn, until their nodes compile for less than a tenth of the time. All get as many rounds, because
+# some loads add data. The last round's figures are in $scratch/warm.
+warm_up() { # case sides...
+    local side seconds before after is_warm most_rounds=20
     for _ in $(seq "$most_rounds"); do
-        before=$(compiling_milliseconds "${1/partitions/graindb}")
-        result=$(CHECK=1 measure "$@")
-        [ $(($(compiling_milliseconds "${1/partitions/graindb}") - before)) -lt $((3 * 100 * $3)) ] || continue
-        echo "$result"
-        return
+        is_warm=true
+        for side in "${@:2}"; do
+            seconds=${WARM:-10}
+            is_graindb "$side" || [[ $1 =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
+            before=$(compiling_milliseconds "$side")
+            CHECK=1 measure "$side" "$1" "$seconds"
+            after=$(compiling_milliseconds "$side")
+            [ $((after - before)) -lt $((1000 * seconds / 10)) ] || is_warm=false
+        done >"$scratch/warm"
+        if $is_warm; then return; fi
     done
-    echo "compare-peers: $1 still compiles after $most_rounds rounds of $2; raise WARM" >&2
+    echo "compare-peers: nodes still compile after $most_rounds rounds of $1; raise WARM" >&2
     exit 1
 }
