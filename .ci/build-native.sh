@@ -5,10 +5,9 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 runtime=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
 
-dotnet publish "$root/src/Silo" -c Debug -r "$runtime" --self-contained -o "${1:?name a directory}.part" \
+# Publishing restores for one platform. Later steps run the portable build without restoring.
+trap 'dotnet restore "$root/src/Silo"' EXIT
+
+dotnet publish "$root/src/Silo" -c Debug -r "$runtime" --self-contained -o "${1:?name a directory}" \
     -p:PublishReadyToRun=true -p:CustomAfterMicrosoftCommonTargets="$root/.ci/native.targets" \
     -p:NuGetLockFilePath=obj/native.lock.json -p:RestoreLockedMode=false
-mv -T "$1.part" "$1"
-
-# The restore above was for one platform. Later steps run the portable build without restoring.
-dotnet restore "$root/src/Silo"
