@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace GrainDb.Engine.Hosting;
 
 /// <summary>
@@ -40,12 +38,5 @@ internal sealed class AppendQueue<T>(int maxCalls, int maxPerCall)
             _calls++;
             return batch;
         }
-    }
-
-    /// <summary>Removes an append that no call will take, because <see cref="Take"/> ran out of memory.</summary>
-    public bool TryDrop([MaybeNullWhen(false)] out T append)
-    {
-        lock (_gate)
-            return _waiting.TryDequeue(out append);
     }
 }

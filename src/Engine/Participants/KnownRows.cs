@@ -13,11 +13,6 @@ internal sealed class KnownRows
 
     private KnownRows(Dictionary<string, ScanItem?> rows) => _rows = rows;
 
-    /// <summary>
-    /// No rows. A decision without rows assumes their content, and its checks find out whether that was right.
-    /// </summary>
-    public static KnownRows None { get; } = new([]);
-
     public static KnownRows Of(IReadOnlyList<string> keys, IReadOnlyList<TransactFound> found) =>
         new(
             keys.Zip(found, (key, row) => (key, row.Item))

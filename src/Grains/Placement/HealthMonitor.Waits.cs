@@ -1,4 +1,3 @@
-using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 
 namespace GrainDb.Grains.Placement;
@@ -32,30 +31,12 @@ internal sealed partial class HealthMonitor
     /// Waits until a call to a node ends, however it does. Returns false if the node is silent before; the call may
     /// still reach it.
     /// </summary>
-    public Task<bool> EndsBeforeSilenceAsync(string name, Task call) =>
-        EndsBeforeAsync(name, static verdict => verdict.IsSilent, call);
-
-    /// <summary>Waits for the answer to a call to a node.</summary>
-    /// <exception cref="TimeoutException">The node is silent. The call may still reach it.</exception>
-    public Task<T> UnlessSilentAsync<T>(string name, Task<T> call) =>
-        UnlessAsync(name, static verdict => verdict.IsSilent, call);
-
-    /// <summary>The same for a caller that has another way, and gives up sooner.</summary>
-    /// <exception cref="TimeoutException">The node is suspected. The call may still reach it.</exception>
-    public Task<T> UnlessSuspectedAsync<T>(string name, Task<T> call) =>
-        UnlessAsync(name, static verdict => verdict.IsSuspected, call);
-
-    private async Task<T> UnlessAsync<T>(string name, Func<NodeVerdict, bool> givesUp, Task<T> call) =>
-        await EndsBeforeAsync(name, givesUp, call)
-            ? await call
-            : throw new TimeoutException($"node {name} does not answer");
-
-    private async Task<bool> EndsBeforeAsync(string name, Func<NodeVerdict, bool> givesUp, Task call)
+    public async Task<bool> EndsBeforeSilenceAsync(string name, Task call)
     {
         while (!call.IsCompleted)
         {
             var alarm = _alarm.Token;
-            if (givesUp(View[name]))
+            if (View[name].IsSilent)
             {
                 call.Ignore();
                 return false;
@@ -66,4 +47,11 @@ internal sealed partial class HealthMonitor
 
         return true;
     }
+
+    /// <summary>Waits for the answer to a call to a node.</summary>
+    /// <exception cref="TimeoutException">The node is silent. The call may still reach it.</exception>
+    public async Task<T> UnlessSilentAsync<T>(string name, Task<T> call) =>
+        await EndsBeforeSilenceAsync(name, call)
+            ? await call
+            : throw new TimeoutException($"node {name} does not answer");
 }

@@ -59,7 +59,7 @@ internal sealed partial class EventualStore(Lock gate)
     public static StoredKey ToStored(ReadOnlyMemory<byte> key, DottedSet set, byte[] encoded, Lsn lsn) =>
         new(encoded, HashOf(key, set), lsn, DeadFrom(set), set.Siblings.Count);
 
-    /// <summary>Replaces the state of a key, or forgets the key.</summary>
+    /// <summary>Replaces the state of a key; null removes it.</summary>
     public void Set(ReadOnlyMemory<byte> key, KeySummary? before, StoredKey? stored)
     {
         Table.Set(key, stored ?? (Stack is null ? null : StoredKey.Forgotten));
