@@ -1,5 +1,4 @@
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
