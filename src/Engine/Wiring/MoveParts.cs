@@ -28,7 +28,7 @@ internal sealed class MoveParts
             host.Log<RangeSplits>()
         );
 
-        var fresh = new NewReplicas(nodes, catalog, Room);
+        var fresh = new NewReplicas(nodes, catalog, Room, control.Handover);
         var voters = new VoterChanges(nodes, catalog, Room, fresh, control.Handover, time, host.Log<Supervision>());
         var readers = new ReaderChanges(catalog, nodes, fresh, Room, host.Log<ReaderChanges>());
         var supervision = new Supervision(

@@ -138,11 +138,8 @@ internal sealed class Director
     private async Task ChangeAsync(NodeProcess node, RangeLeader leader, ReplicaDescriptor leaving, string target)
     {
         var before = leader.Configuration;
-        var preparing = new NewReplicas(node.Calls, node.Catalog, node.Node.Moves.Room).PrepareAsync(
-            leader,
-            target,
-            lost: null
-        );
+        var replicas = new NewReplicas(node.Calls, node.Catalog, node.Node.Moves.Room, node.Node.Control.Handover);
+        var preparing = replicas.PrepareAsync(leader, target, lost: null);
         await preparing.Quietly();
         if (
             !preparing.IsCompletedSuccessfully

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Jobs.Moves;
 
 /// <summary>Has nodes create the replicas that a leader wants to add, as voters or as readers.</summary>
-internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room)
+internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room, LeaderHandover handover)
 {
     /// <summary>
     /// Prepares a replica on a node: the range's reader there, the unused one of an earlier attempt, or a new one.
@@ -42,7 +42,12 @@ internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room)
             }
 
             if (!votes && await nodes.RemoveReplicaAsync(name, leader.Range, there.Replica, leader.Epoch) is { } kept)
+            {
+                // Former voters may have promised a higher epoch among themselves. Only a campaign raises ours.
+                if (leader is { IsStopped: false, HasLease: true })
+                    await handover.RunAsync(leader, nodes.Self, ElectionReason.Move, CancellationToken.None);
                 throw new InvalidOperationException(kept.Detail);
+            }
         }
 
         await ReserveAsync(leader, name);
