@@ -41,6 +41,7 @@ internal sealed class LeaseRun(LeaseCluster cluster)
     private LeaseRunResult Run()
     {
         Nodes.Network.Faults = Slow;
+        Nodes.Network.RestartsEndCalls = true; // a call's timeout is longer than the time in which keys must go
         StartHolders();
         while (Nodes.World.Elapsed < Nodes.TroublesBegan + Phase && !Nodes.HasFailed)
             Harm();

@@ -12,6 +12,7 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     private readonly Random _random = world.NewRandom("network");
     private readonly Dictionary<string, SimulatedProcess> _processes = [];
     private readonly HashSet<(string From, string To)> _cut = [];
+    private readonly List<(SimulatedProcess From, string To, Action End)> _calls = [];
 
     /// <summary>Quality of all links.</summary>
     public LinkFaults Faults
@@ -35,8 +36,20 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     /// <summary>Gets each message as it is sent, and adds to its delay.</summary>
     public Func<Message, TimeSpan>? HoldsUp { get; set; }
 
+    /// <summary>
+    /// Whether the start of a process ends the calls to its predecessor, as in Orleans
+    /// (<c>SiloConnectionMaintainer</c>). Otherwise they wait for their timeout, which is the harder case.
+    /// </summary>
+    public bool RestartsEndCalls { get; set; }
+
     /// <summary>Attaches the process that now answers under its name.</summary>
-    public void Attach(SimulatedProcess process) => _processes[process.Name] = process;
+    public void Attach(SimulatedProcess process)
+    {
+        _processes[process.Name] = process;
+        foreach (var call in _calls.Where(call => call.To == process.Name))
+            world.Schedule(TimeSpan.Zero, call.From, call.End);
+        _calls.RemoveAll(call => call.To == process.Name);
+    }
 
     /// <summary>Nothing gets from one to the other any more; the other direction is not touched.</summary>
     public void Cut(string from, string to)
@@ -75,6 +88,8 @@ internal sealed class SimulatedNetwork(World world, Func<object?, string> descri
     {
         var answered = new TaskCompletionSource<TAnswer?>();
         world.Schedule(timeout, from, () => answered.TrySetResult(null));
+        if (RestartsEndCalls)
+            _calls.Add((from, to, () => answered.TrySetResult(null)));
         Send(new(from.Name, to, request), onlyTo: null, mayRepeat, process =>
             Answer(process, from, request, handle, answered)
         );
