@@ -109,12 +109,14 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
         {
             if (replica?.AppliedLsn > _committed.GetValueOrDefault(range).Applied)
                 _committed[range] = (replica.AppliedLsn, replica.Configurations.At(replica.AppliedLsn));
+            if (replica?.Log.LastEpoch.Value > 0)
+                _late.Remove(replica.Options.Incarnation);
         }
     }
 
     /// <summary>
     /// A keyspace does not wait for a node that hangs. A leader may then miss a first voter before it is created, and
-    /// replace it.
+    /// replace it while it is empty.
     /// </summary>
     public void OnCreating(NodeProcess node, ReplicaCreation creation) =>
         _late.UnionWith(
