@@ -115,10 +115,6 @@ public sealed class SeedTests
 
     /// <summary>A run ends only when every range is on the nodes that the last change wanted.</summary>
     [Fact]
-    public void A_range_moves_back_to_a_former_voter_that_has_promised_a_higher_epoch() =>
-        Assert.Empty(Seeds.Run(1109, 1, new RunOptions(), keepsGoing: false, _ => { }).Failed);
-
-    [Fact]
     public void No_seed_with_joins_and_drains_breaks_a_promise()
     {
         var violations = new List<string>();

@@ -28,6 +28,8 @@ internal static class ControlFaults
         RefuseAtOnce = new(),
         // A leader deletes the replica that leaves before the new voters are committed.
         DeleteBeforeCommit = new(),
+        // A leader keeps its epoch although a former voter has promised a higher one.
+        KeepLowEpoch = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
         // A node that looks for the catalog waits for the answers of all nodes.

@@ -33,6 +33,15 @@ internal sealed class LeaderHandover(
         _ = ElectAsync(leader.Range, transferee, reason);
     }
 
+    /// <summary>
+    /// A replica refuses its removal if it has promised a higher epoch than the leader's. Former voters can do that
+    /// among themselves, if all were replaced and have not learned it yet. Only a campaign raises the leader's epoch.
+    /// </summary>
+    public Task RaiseEpochAsync(RangeLeader leader, CancellationToken cancellationToken) =>
+        leader is { IsStopped: false, HasLease: true } && !ControlFaults.KeepLowEpoch
+            ? RunAsync(leader, nodes.Self, ElectionReason.Move, cancellationToken)
+            : Task.CompletedTask;
+
     /// <summary>An operator's handover. It does not happen if the transferee does not catch up in time.</summary>
     /// <returns>Whether the leadership has ended.</returns>
     public async Task<bool> TransferAsync(RangeLeader leader, string transferee, CancellationToken cancellationToken)

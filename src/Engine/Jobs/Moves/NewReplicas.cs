@@ -43,9 +43,7 @@ internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room,
 
             if (!votes && await nodes.RemoveReplicaAsync(name, leader.Range, there.Replica, leader.Epoch) is { } kept)
             {
-                // Former voters may have promised a higher epoch among themselves. Only a campaign raises ours.
-                if (leader is { IsStopped: false, HasLease: true })
-                    await handover.RunAsync(leader, nodes.Self, ElectionReason.Move, CancellationToken.None);
+                await handover.RaiseEpochAsync(leader, CancellationToken.None);
                 throw new InvalidOperationException(kept.Detail);
             }
         }

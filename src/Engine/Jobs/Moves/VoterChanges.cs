@@ -285,10 +285,6 @@ internal sealed class VoterChanges(
 
     private bool IsRemoved(string name) => catalog.Current?.FindNode(name) is null or { State: NodeState.Removed };
 
-    /// <remarks>
-    /// A replica refuses if it has promised a higher epoch than the leader's. Old voters can do that among themselves,
-    /// if all were replaced and have not learned it yet. Then the leader campaigns again, which raises its epoch.
-    /// </remarks>
     private async Task DeleteOldAsync(RangeLeader leader, CancellationToken stopping)
     {
         var snapshot = await catalog.RefreshAsync(stopping);
@@ -310,7 +306,7 @@ internal sealed class VoterChanges(
                 [MetaChange.Put(MetaRows.MoveKey(leader.Range), move with { Leaving = [.. kept] })],
                 stopping
             );
-        if (isOutbid && leader is { IsStopped: false, HasLease: true })
-            await handover.RunAsync(leader, nodes.Self, ElectionReason.Move, stopping);
+        if (isOutbid)
+            await handover.RaiseEpochAsync(leader, stopping);
     }
 }
