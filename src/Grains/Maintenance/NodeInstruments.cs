@@ -46,7 +46,7 @@ internal sealed class NodeInstruments(
             HotKeys,
             "1",
             "Part of the requests of a range led here that one key has, where it is most of them. "
-                + "GET /v1/ranges/{id} names the key."
+                + "GET /v1/ranges/{id} names the key, unless they are scans from the start."
         );
         meter.CreateObservableGauge(
             "graindb.mvcc.allocated",
@@ -127,7 +127,7 @@ internal sealed class NodeInstruments(
         host
             .Open.Where(slot => slot.Leader is { IsStopped: false, Heat.Share: >= DueSplits.MostOfOneKey })
             .Select(slot => new Measurement<double>(
-                slot.Leader!.Heat?.Share ?? 0,
+                slot.Leader?.Heat?.Share ?? 0,
                 new KeyValuePair<string, object?>("range", slot.Range.Value)
             ))
             .DefaultIfEmpty(new Measurement<double>(0)); // without it, the metric would appear with the first hot key
