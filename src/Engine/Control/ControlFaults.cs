@@ -30,6 +30,8 @@ internal static class ControlFaults
         DeleteBeforeCommit = new(),
         // A leader keeps its epoch although a former voter has promised a higher one.
         KeepLowEpoch = new(),
+        // A leader waits for a new replica whose node is down, or no longer wanted.
+        CopyInVain = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
         // A node that looks for the catalog waits for the answers of all nodes.

@@ -76,7 +76,8 @@ internal sealed class LeaderHandover(
 
     private async Task StepDownAsync(RangeLeader leader, string transferee, CancellationToken cancellationToken)
     {
-        await CatchesUpAsync(leader, transferee, options.CatchUpTimeout, cancellationToken);
+        if (transferee != nodes.Self)
+            await CatchesUpAsync(leader, transferee, options.CatchUpTimeout, cancellationToken);
         // Waiting for its last records would be in vain, and its heartbeats would delay the election meanwhile.
         if (leader.ShouldGiveUp && !ControlFaults.DrainWithoutQuorum)
             leader.SkipDrain();

@@ -102,7 +102,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     public bool HasServed(RangeLeader leader) =>
         _epochs.GetValueOrDefault((leader.Range, leader.Epoch)) == leader.Candidate;
 
-    /// <summary>Remembers the committed voters, which a crash of the leader would hide.</summary>
+    /// <summary>Remembers the committed voters, and which late ones have records. A crash would hide both.</summary>
     public void NoteVoters(RangeId range)
     {
         foreach (var replica in cluster.Running.Select(node => node.Replicas.FindOpen(range)?.Replica))

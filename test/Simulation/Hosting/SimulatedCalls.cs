@@ -95,7 +95,11 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
     public Task<Failure?> RemoveReplicaAsync(string node, RangeId range, Guid replica, Epoch epoch)
     {
         cluster.Checks.NoteVoters(range);
-        return CallAsync(node, $"remove of {range}", there => there.Node.Endpoint.RemoveAsync(range, replica, epoch));
+        return CallAsync(node, $"remove of {range}", there =>
+        {
+            cluster.Checks.NoteVoters(range); // much may have happened on the way
+            return there.Node.Endpoint.RemoveAsync(range, replica, epoch);
+        });
     }
 
     public Task RetireReplicasAsync(string node, RangeId[] ranges) =>

@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -34,7 +35,8 @@ internal sealed class NewReplicas(INodes nodes, ICatalog catalog, CopyRoom room,
             var hasLeft = (catalog.Current?.FindMove(leader.Range)?.Leaving ?? []).Any(left =>
                 left.Id == there.Replica
             );
-            if (there.Replica != lost && !votes && !hasLeft && there.State != ReplicaState.Broken)
+            var isLost = there.Replica == lost || leader.StateOf(there.Replica) == ReaderState.Lost;
+            if (!isLost && !votes && !hasLeft && there.State != ReplicaState.Broken)
             {
                 if (!leader.Readers.Any(reader => reader.Id == there.Replica))
                     await ReserveAsync(leader, name);

@@ -55,7 +55,7 @@ internal sealed class VoterChanges(
             && (CanReplace(leader, lost) || ControlFaults.ReplaceWithoutQuorum)
             && nodes.IsUp(lost.Node)
             && !room.HasRefused(lost.Node, range)
-            && (move is null || move.Target.Contains(lost.Node, StringComparer.Ordinal))
+            && Keeps(move, lost.Node)
         )
             return Replacing(leader, lost);
         if (catalog.Find(range) is not { } row || !CatalogRange.IsFormed(row))
@@ -144,7 +144,9 @@ internal sealed class VoterChanges(
     /// </summary>
     private async Task FinishAsync(RangeLeader leader, CancellationToken stopping)
     {
-        await ChangeAsync(leader, leader.Configuration.Voters, StepTimeout);
+        var voters = leader.Configuration.Voters;
+        if (await leader.ChangeMembershipAsync(voters, StepTimeout, CancellationToken.None) is { } failure)
+            throw new InvalidOperationException(failure.Detail);
         await RecordAsync(leader, sent: 0, stopping);
     }
 
@@ -152,10 +154,11 @@ internal sealed class VoterChanges(
     {
         var fresh = await replicas.PrepareAsync(leader, lost.Node, lost.Id);
         SupervisionLog.Replacing(logger, leader.Range, lost.ToString(), fresh.ToString());
-        await ChangeAsync(
+        await CopyAndChangeAsync(
             leader,
             [.. leader.Configuration.Voters.Select(voter => voter == lost ? fresh : voter)],
-            CatchUpTimeout
+            move => Keeps(move, lost.Node),
+            stopping
         );
         await RecordAsync(leader, sent: 0, stopping);
     }
@@ -185,17 +188,12 @@ internal sealed class VoterChanges(
             );
             foreach (var early in ControlFaults.DeleteBeforeCommit ? before.Except(voters) : [])
                 await nodes.RemoveReplicaAsync(early.Node, leader.Range, early.Id, leader.Epoch);
-            using var copying = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            var changing = leader.ChangeMembershipAsync([.. voters], CatchUpTimeout, copying.Token);
-            await WatchAsync(
-                leader.Range,
-                [.. wanted.Except(before.Select(voter => voter.Node), StringComparer.Ordinal)],
-                target,
-                changing,
-                copying.Cancel
+            await CopyAndChangeAsync(
+                leader,
+                [.. voters],
+                move => move?.Target.ToHashSet(StringComparer.Ordinal).SetEquals(target) == true,
+                stopping
             );
-            if (await changing is { } failure)
-                throw new InvalidOperationException(failure.Detail);
             await RecordAsync(leader, voters.Except(before).Sum(newcomer => leader.BytesSentTo(newcomer.Id)), stopping);
         }
         finally
@@ -208,23 +206,31 @@ internal sealed class VoterChanges(
     /// Copying a large range takes long. It is given up when the range is wanted elsewhere by now, or the new node is
     /// down.
     /// </summary>
-    private async Task WatchAsync(RangeId range, string[] newcomers, string[] target, Task changing, Action giveUp)
+    private async Task CopyAndChangeAsync(
+        RangeLeader leader,
+        ReplicaDescriptor[] voters,
+        Func<MoveRow?, bool> isWanted,
+        CancellationToken stopping
+    )
     {
+        var newcomers = voters.Except(leader.Configuration.Voters).ToList();
+        using var copying = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        Action giveUp = copying.Cancel; // CancelAsync would leave the caller's context
+        var changing = leader.ChangeMembershipAsync(voters, CatchUpTimeout, copying.Token);
         while (await Task.WhenAny(changing, Task.Delay(WatchInterval, time, CancellationToken.None)) != changing)
         {
-            var isWanted =
-                catalog.Current?.FindMove(range) is { } move
-                && move.Target.ToHashSet(StringComparer.Ordinal).SetEquals(target);
-            if (!isWanted || Array.Exists(newcomers, name => !nodes.IsUp(name)))
+            var isInVain =
+                !isWanted(catalog.Current?.FindMove(leader.Range)) || newcomers.Exists(each => !nodes.IsUp(each.Node));
+            if (isInVain && !ControlFaults.CopyInVain)
                 giveUp();
         }
-    }
 
-    private static async Task ChangeAsync(RangeLeader leader, ReplicaDescriptor[] voters, TimeSpan timeout)
-    {
-        if (await leader.ChangeMembershipAsync(voters, timeout) is { } failure)
+        if (await changing is { } failure)
             throw new InvalidOperationException(failure.Detail);
     }
+
+    private static bool Keeps(MoveRow? move, string node) =>
+        move is null || move.Target.Contains(node, StringComparer.Ordinal);
 
     /// <summary>
     /// Copies the voters from the range's log to its row in the catalog, and notes whether it is where it should be.

@@ -1,0 +1,87 @@
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Planning;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>Moves that few seeds reach. Each must end, and must stand still with its deliberate error.</summary>
+public sealed class VoterChangeTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_move_ends_although_a_former_voter_has_promised_a_higher_epoch(bool movesBack) =>
+        EndsUnless(nameof(ControlFaults.KeepLowEpoch), (cluster, range) =>
+        {
+            var former = range.Replicas[^1];
+            cluster.Network.Drops = message => Equals(message.Content, $"remove of {range.Id}");
+            var target = MoveLastVoter(cluster, range);
+            Assert.True(cluster.Until(HasLeft, SimulatedCluster.EndsWithin));
+            var request = new PromiseRequest
+            {
+                Replica = former.Id,
+                Epoch = new(cluster.Serving(range.Id)!.Epoch.Value + 25),
+                Candidate = new(former.Node, cluster.NewId()),
+            };
+            Assert.Equal(PromiseOutcome.Granted, cluster.Find(range.Id, former)!.Promise(request).Outcome);
+            target = movesBack ? Move(cluster, range, [.. range.Nodes]) : target;
+            cluster.HealNetwork();
+            return target;
+
+            bool HasLeft() =>
+                cluster.Catalog.FindMove(range.Id) is { IsReached: true }
+                && cluster.Find(range.Id, former)!.LeaseOverFor > TimeSpan.Zero;
+        });
+
+    [Fact]
+    public void A_range_moves_away_from_a_node_where_the_repair_of_a_voter_stands_still() =>
+        EndsUnless(nameof(ControlFaults.CopyInVain), (cluster, range) =>
+        {
+            var node = cluster.MachineOf(range.Replicas[^1].Node);
+            node.Kill();
+            node.HadDamage = true;
+            node.Disk.Rename($"{node.RangesDirectory}/{range.Id}", $"{node.RangesDirectory}/mislaid");
+            cluster.Network.Drops = message =>
+                message.Content is AppendRequest append
+                && node.IsUp
+                && node.Program.Storage.FindReplica(range.Id)?.Id == append.Replica;
+            node.Start();
+            Assert.True(cluster.Until(() => node.ReplicaOf(range.Id) is not null, SimulatedCluster.EndsWithin));
+            return MoveLastVoter(cluster, range);
+        });
+
+    private static void EndsUnless(string error, Func<SimulatedCluster, RangeDescriptor, string[]> move)
+    {
+        Assert.Empty(FailuresOf(move));
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        Assert.Contains("of healing: the move", FailuresOf(move).FirstOrDefault(), StringComparison.Ordinal);
+    }
+
+    private static string[] FailuresOf(Func<SimulatedCluster, RangeDescriptor, string[]> move)
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(4));
+        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = 3 });
+        var keys = new ControlKeys(cluster);
+        keys.Write(5);
+
+        var target = move(cluster, keys.Ranges[0]);
+
+        cluster.AwaitJobs();
+        cluster.Expect(keys.Ranges[0].Nodes.ToHashSet().SetEquals(target), "a move misses its target");
+        cluster.Expect(keys.FindMissing() is [], "an acknowledged write is gone");
+        return [.. cluster.World.Failures];
+    }
+
+    private static string[] MoveLastVoter(SimulatedCluster cluster, RangeDescriptor range) =>
+        Move(cluster, range, [.. range.Nodes.SkipLast(1), .. cluster.Names.Except(range.Nodes)]);
+
+    private static string[] Move(SimulatedCluster cluster, RangeDescriptor range, string[] target)
+    {
+        cluster.Change(view => OperationRows.RowsOf(view, new(view.FindRange(range.Id)!, target, default), ""));
+        return target;
+    }
+}
