@@ -101,7 +101,7 @@ runtime=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
 export GRAINDB_BINARY=${BINARY:-$repository/src/Silo/bin/Release/net10.0/$runtime/publish/graindb}
 say "building"
 build() { dotnet "$@" --nologo -v quiet >"$scratch/build" 2>&1 || { cat "$scratch/build"; fail "the build failed"; }; }
-build build "$repository/test/Tools/LoadTool" -c Release
+build build "$repository/test/Tools/LoadTool" -c "${CONFIGURATION:-Release}"
 if [ -z "${BINARY:-}" ]; then
     # With native code, or most of the time goes to compiling it. The lock files are those of the portable build.
     build publish "$repository/src/Silo" -c Release -r "$runtime" --self-contained \
