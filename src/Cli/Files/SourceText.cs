@@ -46,7 +46,7 @@ internal sealed class SourceText : TextReader
             stream,
             Find(name),
             detectEncodingFromByteOrderMarks: false,
-            bufferSize: 64 * 1024,
+            bufferSize: 16 * 1024, // its characters stay out of the large object heap
             leaveOpen: true
         );
     }
