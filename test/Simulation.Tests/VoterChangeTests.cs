@@ -41,18 +41,56 @@ public sealed class VoterChangeTests
     public void A_range_moves_away_from_a_node_where_the_repair_of_a_voter_stands_still() =>
         EndsUnless(nameof(ControlFaults.CopyInVain), (cluster, range) =>
         {
-            var node = cluster.MachineOf(range.Replicas[^1].Node);
-            node.Kill();
-            node.HadDamage = true;
-            node.Disk.Rename($"{node.RangesDirectory}/{range.Id}", $"{node.RangesDirectory}/mislaid");
-            cluster.Network.Drops = message =>
-                message.Content is AppendRequest append
-                && node.IsUp
-                && node.Program.Storage.FindReplica(range.Id)?.Id == append.Replica;
-            node.Start();
-            Assert.True(cluster.Until(() => node.ReplicaOf(range.Id) is not null, SimulatedCluster.EndsWithin));
+            StallRepairOfLastVoter(cluster, range);
             return MoveLastVoter(cluster, range);
         });
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(nameof(ControlFaults.CopyInVain), false)]
+    public void A_repair_whose_node_dies_lets_another_voter_move(string? error, bool moves)
+    {
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(4));
+        var range = Fill(cluster).Ranges[0];
+        StallRepairOfLastVoter(cluster, range);
+        cluster.Wait(TimeSpan.FromSeconds(1));
+
+        cluster.MachineOf(range.Replicas[^1].Node).Kill();
+        var newcomer = cluster.Names.Except(range.Nodes).Single();
+        Move(cluster, range, [range.Replicas[0].Node, newcomer, range.Replicas[2].Node]);
+
+        Assert.Equal(
+            moves,
+            cluster.Until(
+                () => cluster.Catalog.FindRange(range.Id)!.On(newcomer) is not null,
+                SimulatedCluster.EndsWithin
+            )
+        );
+        Assert.Empty(cluster.World.Failures);
+    }
+
+    private static void StallRepairOfLastVoter(SimulatedCluster cluster, RangeDescriptor range)
+    {
+        var node = cluster.MachineOf(range.Replicas[^1].Node);
+        node.Kill();
+        node.HadDamage = true;
+        node.Disk.Rename($"{node.RangesDirectory}/{range.Id}", $"{node.RangesDirectory}/mislaid");
+        cluster.Network.Drops = message =>
+            message.Content is AppendRequest append
+            && node.IsUp
+            && node.Program.Storage.FindReplica(range.Id)?.Id == append.Replica;
+        node.Start();
+        Assert.True(cluster.Until(() => node.ReplicaOf(range.Id) is not null, SimulatedCluster.EndsWithin));
+    }
+
+    private static ControlKeys Fill(SimulatedCluster cluster)
+    {
+        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = 3 });
+        var keys = new ControlKeys(cluster);
+        keys.Write(5);
+        return keys;
+    }
 
     private static void EndsUnless(string error, Func<SimulatedCluster, RangeDescriptor, string[]> move)
     {
@@ -64,9 +102,7 @@ public sealed class VoterChangeTests
     private static string[] FailuresOf(Func<SimulatedCluster, RangeDescriptor, string[]> move)
     {
         using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(4));
-        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = 3 });
-        var keys = new ControlKeys(cluster);
-        keys.Write(5);
+        var keys = Fill(cluster);
 
         var target = move(cluster, keys.Ranges[0]);
 
