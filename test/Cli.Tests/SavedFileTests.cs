@@ -138,7 +138,7 @@ public sealed class SavedFileTests
         );
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(",")]
     [InlineData("\t")]
     public void Every_short_text_of_awkward_characters_comes_back_from_CSV(string delimiter)

@@ -16,7 +16,7 @@ public sealed class BrokenSplitTests
         nameof(SplittingFaults.DivideAnySplit),
     ];
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(SplittingFaults.UnfilledVotes), false, nameof(Scenario.None), 4)]
     [InlineData(nameof(SplittingFaults.AnswerAfterSplit), false, nameof(Scenario.None), 2)]
     [InlineData(nameof(SplittingFaults.ServeOldDescriptor), false, nameof(Scenario.None), 5)]

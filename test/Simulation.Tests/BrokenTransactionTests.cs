@@ -21,7 +21,7 @@ public sealed class BrokenTransactionTests
         nameof(TransactionFaults.TrustLateAbort),
     ];
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(TransactionFaults.ReadPastIntent), nameof(Scenario.None), 7)]
     [InlineData(nameof(TransactionFaults.NoWatermark), nameof(Scenario.ClocksApart), 1)]
     [InlineData(nameof(TransactionFaults.BelowReadTimestamp), nameof(Scenario.ClocksApart), 2)]

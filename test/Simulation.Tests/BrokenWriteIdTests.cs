@@ -8,7 +8,7 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class BrokenWriteIdTests
 {
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(WriteIdFaults.RepeatBlindly), 1)]
     [InlineData(nameof(WriteIdFaults.LateFirstAttempt), 1)]
     [InlineData(nameof(WriteIdFaults.UnloggedRefusal), 226)]

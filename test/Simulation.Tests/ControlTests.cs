@@ -21,7 +21,7 @@ public sealed class ControlTests
                 .ToList()
         );
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(ControlFaults.IgnoreDrain), 25, "campaigns while it drains")]
     [InlineData(nameof(ControlFaults.CountSeconds), 73, "a paused node suspects")]
     [InlineData(nameof(ControlFaults.NeverStepDown), 2, "does not serve within")]
@@ -60,7 +60,7 @@ public sealed class ControlTests
         );
     }
 
-    [Fact]
+    [LongFact]
     public void A_seed_says_everything() => Assert.Equal(TraceOf(3), TraceOf(3));
 
     private static string TraceOf(int seed)

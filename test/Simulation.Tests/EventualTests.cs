@@ -11,8 +11,8 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class EventualTests
 {
-    private static readonly int Some = Effort.Of(30, 300);
-    private static readonly int Few = Effort.Of(8, 60);
+    private static readonly int Some = Effort.Of(12, 300);
+    private static readonly int Few = Effort.Of(4, 60);
 
     private const string Lost = "nobody who had seen it wrote, and it is not there";
     private const string Back = "and is back";
@@ -83,7 +83,7 @@ public sealed class EventualTests
     public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says, int seed) =>
         IsNoticed(error, EventualScenario.None, policy, says, seed);
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualScenario.PowerLoss), Lost, 1)]
     [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.None), Puts, 23)]
     [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualScenario.LostWitness), Lost, 4)]

@@ -11,7 +11,7 @@ public sealed class LargeClusterTests
     [Fact]
     public void Idle_messages_follow_the_nodes_and_a_repair_reads_only_the_changes_of_the_catalog()
     {
-        var (nodes, ranges) = (Effort.Of(5, 50), Effort.Of(200, 2000));
+        var (nodes, ranges) = (Effort.Of(5, 50), Effort.Of(100, 2000));
 
         var figures = LargeRun.One(nodes, ranges, Trace.None);
 

@@ -7,7 +7,7 @@ namespace GrainDb.Simulation.Tests;
 /// <summary>Leases whose holders and reapers die at any moment, and proof that the checks notice an error.</summary>
 public sealed class LeaseTests
 {
-    private static readonly int Some = Effort.Of(2, 80);
+    private static readonly int Some = Effort.Of(1, 80);
 
     [Fact]
     public void No_seed_breaks_a_promise()
@@ -28,7 +28,7 @@ public sealed class LeaseTests
         Progress.Exceeds(Some * 10, results.Sum(result => result.Run.Refusals), "puts refused");
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(LeaseFaults.EndWithoutVersion), 5, "after its renewal")]
     [InlineData(nameof(LeaseFaults.DeleteWithoutVersion), 1, "is deleted, and")]
     [InlineData(nameof(LeaseFaults.RemoveRowsEarly), 6, "is forgotten")]
@@ -48,7 +48,6 @@ public sealed class LeaseTests
     [Theory]
     [InlineData(20, 12, 36)]
     [InlineData(20, 4, 64)] // every leader dies within the grace, and has counted half of its time at least
-    [InlineData(300, 45, 360)]
     public void Changes_of_the_leader_end_no_lease_early_and_keep_none_alive(int timeToLive, int every, int within)
     {
         Assert.Equal(5, ExpiredUnderChanges(timeToLive, every, within));
@@ -56,7 +55,11 @@ public sealed class LeaseTests
         Assert.Equal(0, ExpiredUnderChanges(timeToLive, every, within));
     }
 
-    [Theory]
+    [LongFact]
+    public void Changes_of_the_leader_keep_no_long_lease_alive() =>
+        Changes_of_the_leader_end_no_lease_early_and_keep_none_alive(timeToLive: 300, every: 45, within: 360);
+
+    [LongTheory]
     [InlineData(null, 0)]
     [InlineData(nameof(LeaseFaults.NoGrace), 1)]
     public void Time_in_which_a_leader_with_a_quorum_commits_nothing_does_not_count(string? error, int endedEarly)
@@ -96,7 +99,7 @@ public sealed class LeaseTests
         Assert.Single(leases.FindLives());
     }
 
-    [Fact]
+    [LongFact]
     public void A_seed_says_everything()
     {
         var trace = TraceOf(3);

@@ -27,7 +27,7 @@ public sealed class QueryTests
         Progress.Exceeds(Some * 10, results.Sum(each => each.Run.RowsByScan), "rows by a scan");
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 5, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]
     [InlineData(nameof(IndexFaults.QuietPastIntent), 1, "misses an acknowledged write")]

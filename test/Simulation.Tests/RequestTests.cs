@@ -14,7 +14,7 @@ public sealed class RequestTests
     public void No_seed_breaks_a_promise() =>
         Assert.Empty(
             Enumerable
-                .Range(Effort.FirstSeed, Effort.Of(8, 150))
+                .Range(Effort.FirstSeed, Effort.Of(RequestRun.Kinds, 150))
                 .Append(22) // all clocks jump after a commit whose answer is lost
                 .AsParallel()
                 .Select(seed => RequestRun.One(seed, Trace.None) is { } broken ? $"seed {seed} {broken}" : null)
@@ -22,7 +22,7 @@ public sealed class RequestTests
                 .ToList()
         );
 
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(RoutingFaults.AssumeAllAsked), 7, "found Aborted")]
     [InlineData(nameof(RoutingFaults.SearchOldRanges), 13, "rolled back", false)]
     [InlineData(nameof(RoutingFaults.TrustExpiry), 22, "has passed", false)]

@@ -5,8 +5,8 @@ namespace GrainDb.Simulation.Tests;
 
 public sealed class SeedTests
 {
-    private static readonly int Some = Effort.Of(20, 200);
-    private static readonly int WithTransactions = Effort.Of(15, 80);
+    private static readonly int Some = Effort.Of(4, 200);
+    private static readonly int WithTransactions = Effort.Of(3, 80);
 
     [Fact]
     public void No_seed_breaks_a_promise()
@@ -44,7 +44,7 @@ public sealed class SeedTests
     [Fact]
     public void Feeds_give_every_expiry_through_splits_and_changes_of_leaders()
     {
-        var seeds = Effort.Of(8, 80);
+        var seeds = Effort.Of(2, 80);
         var violations = new List<string>();
         var options = new RunOptions
         {
@@ -64,7 +64,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
-        var seeds = Effort.Of(8, 80);
+        var seeds = Effort.Of(2, 80);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -83,7 +83,7 @@ public sealed class SeedTests
     }
 
     /// <summary>In every run ranges are split, also those that were split before. Half have a good network.</summary>
-    [Theory]
+    [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
     public void No_seed_with_splits_breaks_a_promise(bool transactions)
@@ -130,10 +130,10 @@ public sealed class SeedTests
     }
 
     /// <summary>A refused write has no effect, and followers that stopped applying catch up.</summary>
-    [Fact]
+    [LongFact]
     public void No_seed_with_tiny_memory_breaks_a_promise()
     {
-        var seeds = Effort.Of(30, 80); // their successes vary widely
+        var seeds = 80; // their successes vary so widely that a few show no progress
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -155,7 +155,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_data_on_disk_breaks_a_promise()
     {
-        var (seeds, work) = (Effort.Of(6, 60), default(RunWork));
+        var (seeds, work) = (Effort.Of(2, 60), default(RunWork));
         foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
         {
             var result = Run.One(seed, new RunOptions { OnDisk = true, Scenario = Scenario.None }, Trace.None);
@@ -171,7 +171,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_files_in_use_breaks_a_promise()
     {
-        var (seeds, inUse) = (Effort.Of(6, 60), 0);
+        var (seeds, inUse) = (Effort.Of(2, 60), 0);
         foreach (var seed in Enumerable.Range(Effort.FirstSeed, seeds))
         {
             var result = Run.One(seed, new RunOptions { Windows = true, Scenario = Scenario.None }, Trace.None);
@@ -185,7 +185,7 @@ public sealed class SeedTests
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
-        var seeds = Effort.Of(4, 40);
+        var seeds = Effort.Of(1, 40);
         var violations = new List<string>();
         var summary = Seeds.Run(Effort.FirstSeed, seeds, new RunOptions { Regions = true }, keepsGoing: false, result =>
             violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
@@ -214,12 +214,11 @@ public sealed class SeedTests
     }
 
     /// <summary>Scenarios that chance takes too rarely, and in which errors of transactions show.</summary>
-    [Theory]
-    [InlineData(nameof(Scenario.ClocksApart), 5, 40)]
-    [InlineData(nameof(Scenario.LateDecision), 3, 20)]
-    public void No_seed_of_a_scenario_breaks_a_promise(string scenario, int few, int many)
+    [LongTheory]
+    [InlineData(nameof(Scenario.ClocksApart), 40)]
+    [InlineData(nameof(Scenario.LateDecision), 20)]
+    public void No_seed_of_a_scenario_breaks_a_promise(string scenario, int seeds)
     {
-        var seeds = Effort.Of(few, many);
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
@@ -238,7 +237,7 @@ public sealed class SeedTests
         var violations = new List<string>();
         var summary = Seeds.Run(
             Effort.FirstSeed,
-            Effort.Of(2, 30),
+            Effort.Of(1, 30),
             new RunOptions { Scenario = Scenario.LongCatchUp },
             keepsGoing: false,
             result => violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
@@ -255,8 +254,9 @@ public sealed class SeedTests
     [Fact]
     public void A_seed_says_everything()
     {
-        Assert.Equal(TraceOf(3), TraceOf(3));
-        Assert.NotEqual(TraceOf(3), TraceOf(4));
+        var trace = TraceOf(3);
+        Assert.Equal(trace, TraceOf(3));
+        Assert.NotEqual(trace, TraceOf(4));
     }
 
     private static string TraceOf(int seed)

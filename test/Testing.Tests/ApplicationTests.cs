@@ -56,7 +56,7 @@ public sealed class ApplicationTests
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_application_goes_on_after_a_kill_and_comes_back_with_its_node()
     {
         await using var cluster = await GrainDbCluster.StartAsync(new() { ConfigureNode = AddApplication });

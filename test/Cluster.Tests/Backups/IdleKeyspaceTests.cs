@@ -7,7 +7,7 @@ namespace GrainDb.Cluster.Tests.Backups;
 
 public sealed class IdleKeyspaceTests
 {
-    [Fact]
+    [LongFact]
     public async Task An_incremental_backup_reads_an_eventual_keyspace_only_after_a_change()
     {
         var exports = new Exports();

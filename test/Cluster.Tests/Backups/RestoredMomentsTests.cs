@@ -49,7 +49,11 @@ public sealed class RestoredMomentsTests : IDisposable
 
         foreach (
             var at in (Timestamp[])
-                [.. commits[..30].Shuffle().Take(2), .. commits[inFull..].Shuffle().Take(2), Timestamp.Zero]
+                [
+                    .. commits[..30].Shuffle().Take(Effort.Of(1, 2)),
+                    .. commits[inFull..].Shuffle().Take(Effort.Of(1, 2)),
+                    Timestamp.Zero,
+                ]
         )
         {
             var name = $"bank-{Guid.NewGuid():N}";

@@ -60,7 +60,7 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal([$"v{keys - 1}"], await client.ValuesAsync(2, $"k{keys - 1}", EventualLevel.One));
     }
 
-    [Fact]
+    [LongFact]
     public async Task With_two_nodes_down_one_works_and_a_quorum_says_what_is_true()
     {
         var client = await _cluster.CreateEventualAsync("wide", ConflictPolicy.Siblings);

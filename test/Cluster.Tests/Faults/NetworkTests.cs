@@ -48,7 +48,7 @@ public sealed class NetworkTests : IAsyncLifetime
             }
         });
 
-    [Fact]
+    [LongFact]
     public async Task A_black_hole_swallows_in_silence_and_healing_ends_it()
     {
         await AnswersAsync(0, "Silo_1");

@@ -7,7 +7,7 @@ public sealed class KilledSiloTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Orleans stops a silo that reads of its own death, and that can come before the kill's stop.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_silo_that_is_killed_while_it_stops_ends_without_an_error()
     {
         var held = new HeldStop();

@@ -53,7 +53,7 @@ public sealed class KeysOverGrainsTests(ThreeNodes nodes) : IClassFixture<ThreeN
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_restart_finds_everything_with_its_versions()
     {
         using var directory = new TestDirectory();

@@ -14,7 +14,7 @@ public sealed class DisturbedLeaseTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task The_first_grant_does_not_wait_for_a_node_that_is_down()
     {
         await using var cluster = await LeaseHttp.StartAsync(3);

@@ -223,7 +223,7 @@ public sealed class LeaseTests(LeaseNodes nodes) : IClassFixture<LeaseNodes>
         Assert.Equal([null, null], result.Increments);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_full_lease_refuses_another_key_until_one_has_left_it()
     {
         const int AtOnce = 12;

@@ -15,7 +15,7 @@ public sealed class MetaElectionTests
 
     private readonly FakeRanges _ranges = new("n1");
 
-    [Fact]
+    [LongFact]
     public async Task A_look_and_a_change_wait_until_it_is_led()
     {
         _ranges.Meta.Electing = Elections;

@@ -11,7 +11,7 @@ public sealed class MaintenanceStopTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>A node that stops ends its leaders only after its loops, so each would wait for the other.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_stop_ends_a_collection_whose_record_finds_no_quorum()
     {
         using var directory = new TestDirectory();

@@ -44,7 +44,7 @@ public sealed class MemoryTests
         Assert.All([range, partition], each => Assert.True(cluster.HasLogged(0, RanOutOfMemory, $"range {each.Id}:")));
     }
 
-    [Fact]
+    [LongFact]
     public async Task One_round_of_a_follower_collects_all_that_the_leader_has_freed()
     {
         const int Keys = 2_500;

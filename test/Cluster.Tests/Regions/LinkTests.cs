@@ -162,7 +162,7 @@ public sealed class LinkTests
         await connection.CopyToAsync(Stream.Null, Token).WaitAsync(Hanging.Limit, Token);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_whose_regions_cannot_be_cut_waits_for_the_one_that_starts_last()
     {
         await using var cluster = await GrainDbCluster.StartStallFreeAsync(

@@ -177,7 +177,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
     /// The first bootstrap node, of all nodes: with its disk it forgot that there is a database, and must not make
     /// another.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task A_node_whose_data_are_gone_gets_other_replicas_and_the_rows_follow()
     {
         const int Wiped = 0;

@@ -29,7 +29,7 @@ public sealed class LostNodeTests : IAsyncLifetime
             (_, services) => services.AddPatientLeaders()
         );
 
-    [Fact]
+    [LongFact]
     public async Task A_killed_leader_takes_nothing_acknowledged_along_and_leads_again_when_it_is_back()
     {
         var range = await WatchedRange.FindAsync(_cluster, "default");

@@ -42,7 +42,7 @@ public sealed class ReturnedNodesTests
             await range.UntilWrittenAsync(best, "key", "through it");
     }
 
-    [Fact]
+    [LongFact]
     public async Task Another_node_is_elected_while_the_replica_of_the_first_does_not_open()
     {
         using var directory = new TestDirectory();

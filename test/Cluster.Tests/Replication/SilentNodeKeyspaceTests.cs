@@ -60,7 +60,7 @@ public sealed class SilentNodeKeyspaceTests : IAsyncDisposable
     /// <summary>
     /// The replicas are retired first, as by a node that was faster, so this node's closing cannot succeed.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task A_deletion_ends_when_another_node_has_closed_the_ranges()
     {
         await _nodes.StartAsync(3);

@@ -189,7 +189,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
     }
 
     /// <summary>Everything that a node's own replica holds at a snapshot, without anybody's help.</summary>
-    public async Task<IReadOnlyList<ScanItem>> StateOnAsync(int node, Timestamp at)
+    private async Task<IReadOnlyList<ScanItem>> StateOnAsync(int node, Timestamp at)
     {
         var replica = cluster.Service<IGrainFactory>(node).GetGrain<IReplicaGrain>($"{Id}@Silo_{node}");
         var found = new List<ScanItem>();

@@ -128,7 +128,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
         Assert.True((await own.WaitAsync(int.MaxValue, TimeSpan.Zero, Token)).Saga!.Summary.IsPaused);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_saga_follows_the_leader_of_its_log_and_the_old_activation_finishes_its_call()
     {
         var (cluster, calls) = (_nodes.Cluster, 0);
@@ -150,7 +150,7 @@ public sealed class SilentNodeTests : IAsyncLifetime
         await cluster.UntilAsync(async () => !(await cluster.NodesOfSagaAsync(id)).Contains("Silo_2"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_signal_reaches_an_idle_saga_for_which_somebody_waits()
     {
         Assert.Null((await _client.StartAsync(0, "idle", "signalled")).Failure);

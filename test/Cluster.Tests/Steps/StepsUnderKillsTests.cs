@@ -17,12 +17,12 @@ public sealed class StepsUnderKillsTests
 {
     private const int Accounts = 10;
 
-    private static readonly int Waves = Effort.Of(2, 8);
-    private static readonly int SagasPerWave = Effort.Of(12, 30);
+    private const int Waves = 8;
+    private const int SagasPerWave = 30;
 
     private volatile Trap _trap = new("");
 
-    [Fact]
+    [LongFact]
     public async Task Each_effect_is_there_once_or_undone_once()
     {
         await using var nodes = new BankNodes { ConfigureNode = AddTrap };

@@ -31,7 +31,7 @@ public sealed class CopyRoomTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [LongFact]
     public async Task A_range_stays_whole_until_there_is_room_for_its_upper_part()
     {
         await using var cluster = await GrainDbCluster.StartAsync(_directory, [1], new StorageOptions());

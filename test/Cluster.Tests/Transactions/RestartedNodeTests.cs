@@ -34,7 +34,7 @@ public sealed class RestartedNodeTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Open_ones_are_over_and_committed_ones_are_committed()
     {
         var (open, left, used, done) = (

@@ -52,7 +52,7 @@ public sealed class CrdtProperties
                         Assert.Equal(expected, CrdtReading.Counter(history.States[replica]).Value);
                     }
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(200, 3000)
             );
 
     /// <summary>A deletion takes away exactly what it has seen.</summary>
@@ -76,7 +76,7 @@ public sealed class CrdtProperties
                         Assert.Equal(expected, CrdtReading.Counter(history.States[replica]).Value);
                     }
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(200, 3000)
             );
 
     /// <summary>An element is in the set while an addition stands that no removal has seen.</summary>
@@ -105,7 +105,7 @@ public sealed class CrdtProperties
                         );
                     }
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(200, 3000)
             );
 
     [Fact]

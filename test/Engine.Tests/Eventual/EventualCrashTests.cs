@@ -65,7 +65,7 @@ public sealed class EventualCrashTests
     public void A_crash_at_every_seventh_byte_loses_nothing_acknowledged()
     {
         var bytes = RunToEnd().BytesWritten;
-        for (var crashAt = 1L; crashAt <= bytes; crashAt += Effort.Of(35, 7))
+        for (var crashAt = 1L; crashAt <= bytes; crashAt += Effort.Of(91, 7))
             CrashAndCheck(
                 new() { CrashAtByte = crashAt },
                 (crashAt % 3) switch
@@ -97,7 +97,7 @@ public sealed class EventualCrashTests
                         disk = disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
                     }
                 },
-                iter: Effort.Of(100, 1500)
+                iter: Effort.Of(40, 1500)
             );
 
     /// <summary>The checks are not blind: an acknowledgement before the sync is found.</summary>

@@ -159,7 +159,7 @@ public sealed class ForgettingTests
         Assert.Equal(Totals(_rig), Totals(_rig.Restart(_rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced))));
     }
 
-    [Fact]
+    [LongFact]
     public void Rounds_free_a_disk_that_is_full_of_small_dead_keys_in_runs()
     {
         _rig.MoveToRuns();

@@ -121,7 +121,7 @@ public sealed class RepairTests
         Assert.False(trio.Replica("node3").Standing.NeedsRepair);
     }
 
-    [Fact]
+    [LongFact]
     public void A_target_beyond_the_quota_is_told_and_does_not_count_until_it_is_repaired()
     {
         var trio = new EventualTrio();

@@ -240,7 +240,7 @@ public sealed class ReplicaLifeTests
                         _time.Advance(TimeSpan.FromSeconds(what));
                     }
                 },
-                iter: 20_000,
+                iter: Effort.Of(2000, 20_000),
                 threads: 1
             );
 

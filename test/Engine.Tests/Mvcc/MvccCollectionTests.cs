@@ -119,7 +119,7 @@ public sealed class MvccCollectionTests
         var random = new Random(5);
         var held = new List<(ReadOnlyMemory<byte> Memory, byte[] Copy)>();
         var timestamp = 0UL;
-        for (var round = 0; round < 40; round++)
+        for (var round = 0; round < Effort.Of(12, 40); round++)
         {
             for (var write = 0; write < 4000; write++)
             {

@@ -66,7 +66,7 @@ public sealed class LargeOperationsTests
             ))
         );
 
-    [Theory]
+    [LongTheory]
     [InlineData(OperationKind.Weight)]
     [InlineData(OperationKind.Plan)]
     public void It_goes_on_until_all_ranges_are_where_it_wants_them(OperationKind kind)

@@ -28,7 +28,7 @@ public sealed class DamagedRunTests
         var refused = 0;
         foreach (var path in replica.RunPaths[^2..])
         {
-            for (var offset = 0; offset < replica.Disk.ReadAll(path).Length; offset += 3)
+            for (var offset = 0; offset < replica.Disk.ReadAll(path).Length; offset += Effort.Of(11, 3))
             {
                 replica.Disk.FlipBit(path, offset, offset % 8);
                 Assert.Equal(

@@ -16,7 +16,7 @@ public sealed class MendingModelTests
     private const int Keys = 30;
     private const ulong Steps = 120;
 
-    private static int Seeds => Effort.Of(40, 600);
+    private static int Seeds => Effort.Of(20, 600);
 
     [Fact]
     public void A_peer_that_can_read_a_gap_fills_it_with_exactly_what_it_had()

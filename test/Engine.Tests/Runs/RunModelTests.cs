@@ -17,7 +17,7 @@ public sealed class RunModelTests
     [Fact]
     public void Runs_give_the_answers_of_memory()
     {
-        foreach (var seed in Enumerable.Range(Effort.FirstSeed, Effort.Of(20, 600)))
+        foreach (var seed in Enumerable.Range(Effort.FirstSeed, Effort.Of(8, 600)))
             new History(seed).Run();
     }
 

@@ -45,7 +45,7 @@ public sealed class AnchorTests
         );
     }
 
-    [Fact]
+    [LongFact]
     public void A_range_with_too_many_unsettled_commits_decides_no_more_of_them_until_one_is_settled()
     {
         var (first, _) = Committed();

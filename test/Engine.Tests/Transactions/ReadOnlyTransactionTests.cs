@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Tests.Transactions;
 /// </summary>
 public sealed class ReadOnlyTransactionTests
 {
-    private static readonly int Seeds = Effort.Of(3, 20);
+    private static readonly int Seeds = Effort.Of(1, 20);
     private const int Reads = 15;
 
     private static readonly string[] Keys = ["a", "k", "x"];

@@ -11,7 +11,7 @@ public sealed class WriteSkewTests
 {
     private const int Rounds = 50;
 
-    private static readonly int Seeds = Effort.Of(3, 20);
+    private static readonly int Seeds = Effort.Of(1, 20);
 
     [Fact]
     public void Serializable_transactions_never_skew() =>

@@ -12,6 +12,7 @@ public sealed class DamageTests
 {
     // A small log of three segments, and where its last batch begins.
     private static readonly int[] BatchSizes = [1, 5, 9, 2, 20, 3, 18, 7, 12, 20, 1, 16, 4];
+    private static readonly int Stride = Effort.Of(3, 1);
 
     [Fact]
     public void Any_flipped_bit_of_a_closed_log_is_harmless_or_reported()
@@ -34,7 +35,10 @@ public sealed class DamageTests
         });
 
         // Harmless are unused space and the close mark; everything that bears records is reported.
-        Assert.True(reported > 8000 && harmless is > 16 and < 100, $"{reported} reported, {harmless} harmless");
+        Assert.True(
+            reported * Stride > 8000 && (harmless * Stride) is > 16 and < 100,
+            $"{reported} reported, {harmless} harmless"
+        );
     }
 
     [Fact]
@@ -60,7 +64,7 @@ public sealed class DamageTests
                 // said
             }
         });
-        Assert.InRange(torn, 1, 1000);
+        Assert.InRange(torn * Stride, 1, 1000);
     }
 
     [Fact]
@@ -167,7 +171,7 @@ public sealed class DamageTests
         foreach (var path in TestLog.Segments(original))
         {
             var used = original.ReadAll(path).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
-            for (var offset = 0; offset < used + 16; offset++)
+            for (var offset = 0; offset < used + 16; offset += Stride)
             {
                 var disk = original.AfterPowerLoss(CrashOutcome.KeepUnsynced);
                 disk.FlipBit(path, offset, offset % 8);

@@ -224,7 +224,7 @@ public sealed class NativeFileSystemTests : IDisposable
     /// Never ask the real disk for too much: ext4 gives the file all free blocks before it refuses, and for that moment
     /// every program of the machine has a full disk. Without fallocate, the file has grown when the error comes.
     /// </summary>
-    [Theory]
+    [LongTheory]
     [InlineData("fallocate:error=ENOSPC")]
     [InlineData("fallocate:error=EOPNOTSUPP pwrite64:error=ENOSPC:when=2+")]
     public Task An_allocation_beyond_the_disk_is_refused_and_leaves_nothing(string injections) =>
@@ -270,6 +270,8 @@ public sealed class NativeFileSystemTests : IDisposable
             [
                 "-f",
                 "-qq",
+                "--seccomp-bpf", // the process stops only at the calls that may fail
+                $"--trace={string.Join(',', injections.Select(injection => injection.Split(':')[0]))}",
                 "-o",
                 "/dev/null",
                 "-P",

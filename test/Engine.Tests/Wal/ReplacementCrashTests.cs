@@ -59,11 +59,11 @@ public sealed class ReplacementCrashTests
     [MemberData(nameof(Replacements))]
     public void Before_every_operation_and_before_every_operation_of_the_recovery(Replacement replacement)
     {
-        var (olds, news) = (0, 0);
+        var (olds, news, seeds) = (0, 0, Effort.Of(1, 6));
         var operations = Replaced(replacement).Operations;
         for (var operation = 0; operation < operations; operation++)
         {
-            for (var seed = -2; seed < 6; seed++)
+            for (var seed = -2; seed < seeds; seed++)
             {
                 var crashed = Prepared(replacement);
                 StopBefore(crashed, operation);
@@ -74,7 +74,7 @@ public sealed class ReplacementCrashTests
                 else
                     olds++;
 
-                for (var stop = 0; ; stop++)
+                for (var stop = 0; ; stop += Effort.Of(3, 1))
                 {
                     var disk = Restarted();
                     StopBefore(disk, stop);
@@ -85,7 +85,7 @@ public sealed class ReplacementCrashTests
             }
         }
 
-        Assert.True(olds > 20 && news > 20, $"{olds} times the old state, {news} times the new one");
+        Assert.True(Math.Min(olds, news) > Effort.Of(7, 20), $"{olds} times the old state, {news} times the new one");
     }
 
     /// <summary>
@@ -101,10 +101,10 @@ public sealed class ReplacementCrashTests
         var operations = Replaced(replacement).Operations;
         for (var operation = 0; operation < operations; operation++)
         {
-            for (var stop = 0; ; stop++)
+            for (var stop = 0; ; stop += Effort.Of(3, 1))
             {
                 var finished = false;
-                for (var seed = -2; seed < Effort.Of(1, 6); seed++)
+                foreach (var seed in Enumerable.Range(-2, Effort.Of(1, 8)))
                 {
                     var disk = Prepared(replacement);
                     StopBefore(disk, operation);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -29,6 +30,9 @@ internal static class TestLog
     public static readonly RangeId Range = new(7);
     public static readonly Guid Incarnation = new("0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0");
 
+    /// <summary>Tests of crashes ask for the same few entries a million times.</summary>
+    private static readonly ConcurrentDictionary<(ulong Lsn, ulong Epoch), Entry> Drawn = new();
+
     public static readonly WalOptions Small = new()
     {
         FirstSegmentBytes = 4096,
@@ -41,7 +45,9 @@ internal static class TestLog
         WriteAheadLog.Open(Small, disk, Directory, Range, Incarnation);
 
     /// <summary>The record of an LSN in a given epoch; lengths vary from empty to a few hundred bytes.</summary>
-    public static Entry EntryAt(ulong lsn, ulong epoch)
+    public static Entry EntryAt(ulong lsn, ulong epoch) => Drawn.GetOrAdd((lsn, epoch), at => Draw(at.Lsn, at.Epoch));
+
+    private static Entry Draw(ulong lsn, ulong epoch)
     {
         var payload = new byte[lsn * 37 % 211];
         new Random((int)(lsn + (epoch << 16))).NextBytes(payload);

@@ -59,7 +59,7 @@ public sealed class IsolationProperties
             isExact: transactions => UnseenAppends(transactions) <= 1
         );
 
-    [Fact]
+    [LongFact]
     public void A_hundred_thousand_transactions_can_be_judged()
     {
         var keys = 0;

@@ -5,7 +5,7 @@ public sealed class RandomValueTests(Databases databases)
     [Fact]
     public async Task Random_values_come_back_equal_or_the_put_throws_and_client_and_silo_write_the_same_bytes()
     {
-        var (seeds, refused) = (Effort.Of(50, 1500), 0);
+        var (seeds, refused) = (Effort.Of(25, 1500), 0);
         for (var seed = Effort.FirstSeed; seed < Effort.FirstSeed + seeds; seed++)
         {
             var random = new Random(seed);

@@ -19,7 +19,7 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
     private readonly string _name = $"q{NewName()}";
 
     private IEnumerable<Expression<Func<Purchase, bool>>> Conditions =>
-        Enumerable.Range(0, Effort.Of(80, 1500)).Select(_ => _draw.Condition());
+        Enumerable.Range(0, Effort.Of(40, 1500)).Select(_ => _draw.Condition());
 
     public void Dispose() => _client.Dispose();
 

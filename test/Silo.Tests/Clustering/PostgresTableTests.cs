@@ -102,7 +102,7 @@ public sealed class PostgresTableTests
         Assert.Equal(0L, await AskAsync(source, "SELECT count(*) FROM graindb_silo"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Queries_that_are_there_are_left_alone_and_a_part_of_them_is_refused()
     {
         await using var server = await PostgresServer.StartAsync();

@@ -10,7 +10,7 @@ namespace GrainDb.Silo.Tests.Folders;
 /// </summary>
 public sealed class FolderTests
 {
-    [Theory]
+    [LongTheory]
     [InlineData("Engine")]
     [InlineData("Grains")]
     [InlineData("Api")]
@@ -42,7 +42,7 @@ public sealed class FolderTests
         Assert.True(upwards is [], string.Join('\n', upwards));
     }
 
-    [Fact]
+    [LongFact]
     public void A_cycle_is_named_with_the_files_that_make_it()
     {
         var uses = new FolderUses(

@@ -12,6 +12,8 @@ internal sealed class FolderUses
 {
     private const string Root = ".";
 
+    private static readonly CSharpParseOptions WithoutComments = new(documentationMode: DocumentationMode.None);
+
     /// <summary>Shared by all projects, so that each file is read once.</summary>
     private static readonly PortableExecutableReference[] Assemblies =
     [
@@ -28,7 +30,7 @@ internal sealed class FolderUses
     {
         var compilation = CSharpCompilation.Create(
             assembly,
-            files.Select(file => CSharpSyntaxTree.ParseText(file.Text, path: file.Path)),
+            files.Select(file => CSharpSyntaxTree.ParseText(file.Text, WithoutComments, file.Path)),
             Assemblies.Where(reference => Path.GetFileNameWithoutExtension(reference.FilePath) != assembly),
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, allowUnsafe: true)
         );

@@ -79,7 +79,7 @@ public sealed class GroupTests
         await HasValueAsync(d);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_second_process_of_a_name_is_refused_with_the_address_of_the_first()
     {
         await using var members = new Members();

@@ -11,7 +11,7 @@ public sealed class RegionGroupTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task Nodes_that_join_at_once_make_one_group_and_a_token_works_through_any_region()
     {
         await using var members = new Members();

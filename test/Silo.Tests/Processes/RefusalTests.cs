@@ -215,7 +215,7 @@ public sealed class RefusalTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_damaged_membership_table()
     {
         Directory.CreateDirectory(_directory["m"]);

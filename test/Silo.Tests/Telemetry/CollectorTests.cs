@@ -56,7 +56,7 @@ public sealed class CollectorTests : IDisposable
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_setting_OtlpEndpoint_wins_over_the_variables_and_the_sampler_is_heeded()
     {
         await using var collector = await Collector.StartAsync(isGrpc: true);
@@ -87,7 +87,7 @@ public sealed class CollectorTests : IDisposable
         Assert.Empty(other.Received);
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_log_says_that_a_collector_cannot_be_reached()
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";

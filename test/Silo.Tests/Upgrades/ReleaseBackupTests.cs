@@ -20,7 +20,7 @@ public sealed class ReleaseBackupTests
         );
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
     public async Task Restored_they_answer_as_the_release_did(string release)

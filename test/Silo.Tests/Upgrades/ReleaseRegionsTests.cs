@@ -5,7 +5,7 @@ namespace GrainDb.Silo.Tests.Upgrades;
 /// <summary>An embedded database of a release, with homes, readers and a forced failover.</summary>
 public sealed class ReleaseRegionsTests
 {
-    [Theory]
+    [LongTheory]
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
     public async Task Every_region_answers_as_the_release_did_and_takes_writes(string release)

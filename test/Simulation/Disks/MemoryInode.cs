@@ -117,7 +117,7 @@ internal sealed class MemoryInode
         public void SetLength(int length)
         {
             if (length > _array.Length)
-                Array.Resize(ref _array, length);
+                Array.Resize(ref _array, Math.Max(length, _array.Length * 2));
             if (length < Length)
                 _array.AsSpan(length, Length - length).Clear();
             Length = length;

@@ -77,9 +77,12 @@ internal sealed class ReplicaWatch(
 
     private void LookAtLog(Machine node, WriteAheadLog log, Seen seen)
     {
+        // A log drops only its end, and each question for an earlier epoch reads the disk.
         var dropped = seen
-            .Log.Where(record => record.Key > log.LastLsn.Value || IsAnother(record))
+            .Log.Reverse()
+            .TakeWhile(record => record.Key > log.LastLsn.Value || IsAnother(record))
             .Select(record => record.Key)
+            .Order()
             .ToList();
         if (dropped.Count > 0)
         {
