@@ -27,6 +27,7 @@ failed=0
 skipped=()
 failures=() # names of what failed, each test with the beginning of its message
 group=      # the processes of the running step
+lane=       # the shell of the steps that run beside the others
 
 export GRAINDB_TEST_JOURNAL=$scratch/journal # test/Support/TestJournal.cs
 : >"$scratch/journals"
@@ -50,10 +51,36 @@ end_group() {
     group=
 }
 
-trap 'end_group; rm -rf "$scratch"' EXIT
+end_lane() { [ -z "$lane" ] || { kill "$lane" 2>/dev/null && wait "$lane"; } || true; }
+
+trap 'end_group; end_lane; rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
 
-# Of the whole machine, because a compiler server is no child of the build.
+# beside FUNCTION: runs its steps while the caller goes on. `rejoin` waits for them, and then prints and counts them.
+beside() {
+    mkdir "$scratch/lane"
+    (
+        scratch=$scratch/lane passed=0 failed=0 skipped=() failures=()
+        log=$scratch/log GRAINDB_TEST_JOURNAL=$scratch/journal SharedCompilationId+=-lane
+        trap end_group EXIT
+        trap 'exit 130' TERM
+        "$1"
+        say "passed=\$((passed + $passed)) failed=\$((failed + $failed))" \
+            "skipped+=(${skipped[*]@Q}) failures+=(${failures[*]@Q})" >"$scratch/counts"
+    ) >"$scratch/lane/output" 2>&1 &
+    lane=$!
+}
+
+rejoin() {
+    [ -n "$lane" ] || return 0
+    # shellcheck source=/dev/null
+    if wait "$lane"; then . "$scratch/lane/counts"; else fail_with "the steps beside the others broke off"; fi
+    lane=
+    cat "$scratch/lane/output"
+    rm -rf "$scratch/lane"
+}
+
+# Of the whole machine, because a compiler server is no child of the build. So it includes the steps beside this one.
 processor_seconds() {
     awk -v hz="$(getconf CLK_TCK)" '/^cpu / { printf "%d", ($2 + $3 + $4 + $7 + $8) / hz }' /proc/stat
 }
@@ -198,6 +225,7 @@ say_slowest_tests() {
 
 close() {
     local reason
+    rejoin
     if [ "${#failures[@]}" -gt 0 ]; then printf '%s\n' "what failed:" "${failures[@]}"; fi
     for reason in "${skipped[@]}"; do say "skipped: $reason"; done
     say "took $SECONDS s"
