@@ -6,6 +6,7 @@
 # Each side has three processes and KEYS (1200000) values of 256 random characters. MEGABYTES (32) is the memory budget
 # of the side `disk`, and shared_buffers of PostgreSQL. Gets are medians of ROUNDS (5) rounds of SECS (3) seconds, in
 # turn. Then `disk` takes puts of new keys for MINUTES (10) without a pause, and the others before and after that.
+# Each load first runs in rounds of WARM (10) seconds, until the nodes hardly compile any more.
 # BASE_PORT (28100), CONFIGURATION (Release). Needs Debian's postgresql.
 # For Linux.
 set -euo pipefail
@@ -32,11 +33,12 @@ load() { # side work keys seconds: prints operations a second, and the p99
     fi
 }
 puts() { printf 'puts, %s, %s s: ' "$@" && load "$1" put $all_keys "$2"; } # side seconds
+warm_round() { load "$2" "${1% *}" "${1#* }" "${WARM:-10}"; } # "work keys" side
+metrics_of() { curl -fsS "http://127.0.0.1:[${port[$1]}-$((port[$1] + 2))]/metrics"; }
 
 for side in disk memory; do
     GrainDb__MemoryMegabytes=${budget[$side]} start_graindb $side "$repository/src/Silo/$built/graindb" "${port[$side]}"
     "$loadtool" fill --endpoints "$(urls "${port[$side]}")" --keys "$KEYS" --clients 4 --batch 500 --timeout 60s
-    load $side get "$KEYS" 15 >/dev/null
 done
 # PostgreSQL does not compress such short values, so they need not be random.
 start_postgres $((BASE_PORT + 12)) "${MEGABYTES}MB"
@@ -46,6 +48,7 @@ sql -c 'CREATE TABLE kv (k text PRIMARY KEY, v bytea NOT NULL)' \
 
 echo "operations a second, and the p99 in ms"
 for keys in 20000 "$KEYS"; do
+    warm_up "get $keys" disk memory
     for round in $(seq "${ROUNDS:-5}"); do
         for side in $(rotated "$round" disk memory postgres); do
             load "$side" get "$keys" "${SECS:-3}" >>"$scratch/$side $keys"
@@ -56,7 +59,7 @@ for keys in 20000 "$KEYS"; do
     done
 done
 
-load memory put $all_keys 15 >/dev/null
+warm_up "put $all_keys" disk memory
 puts postgres 20
 puts memory 20
 puts disk $((${MINUTES:-10} * 60))

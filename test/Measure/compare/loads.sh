@@ -169,30 +169,13 @@ measure() { # side case seconds: prints operations a second, the servers' micros
     }' "$scratch/report"
 }
 
-compiling_milliseconds() { # side: of an average node so far; 0 for another database
-    local side=${1/partitions/graindb}
-    is_graindb "$side" || { echo 0 && return; }
-    curl -fsS "http://127.0.0.1:[${port[$side]}-$((port[$side] + 2))]/metrics" | awk '
-        /^dotnet_jit_compilation_time_seconds_total/ { sum += $2; nodes++ }
-        END { if (!nodes) exit 1; printf "%d", 1000 * sum / nodes }'
+warm_round() { # case side
+    local seconds=${WARM:-10}
+    is_graindb "$2" || [[ $1 =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
+    CHECK=1 measure "$2" "$1" "$seconds"
 }
 
-# Loads the sides in turn, until their nodes compile for less than a tenth of the time. All get as many rounds, because
-# some loads add data. The last round's figures are in $scratch/warm.
-warm_up() { # case sides...
-    local side seconds before after is_warm most_rounds=20
-    for _ in $(seq "$most_rounds"); do
-        is_warm=true
-        for side in "${@:2}"; do
-            seconds=${WARM:-10}
-            is_graindb "$side" || [[ $1 =~ :|spread ]] || seconds=1 # only .NET compiles while it runs
-            before=$(compiling_milliseconds "$side")
-            CHECK=1 measure "$side" "$1" "$seconds"
-            after=$(compiling_milliseconds "$side")
-            [ $((after - before)) -lt $((1000 * seconds / 10)) ] || is_warm=false
-        done >"$scratch/warm"
-        if $is_warm; then return; fi
-    done
-    echo "compare-peers: nodes still compile after $most_rounds rounds of $1; raise WARM" >&2
-    exit 1
+metrics_of() { # side
+    local side=${1/partitions/graindb}
+    ! is_graindb "$side" || curl -fsS "http://127.0.0.1:[${port[$side]}-$((port[$side] + 2))]/metrics"
 }

@@ -41,6 +41,31 @@ median() { # file column
     cut -d ' ' -f "$2" "$1" | sort -n | awk '{ value[NR] = $1 } END { print value[int((NR + 1) / 2)] }'
 }
 
+compiling_milliseconds() { # side: of an average node so far; 0 for another database, which prints no metrics
+    metrics_of "$1" | awk '
+        /^dotnet_jit_compilation_time_seconds_total/ { sum += $2; nodes++ }
+        END { if (NR && !nodes) exit 1; printf "%d", NR ? 1000 * sum / nodes : 0 }'
+}
+
+# Loads the sides in turn, until their nodes compile for less than a tenth of the time. All get as many rounds, because
+# some loads add data. The last round's figures are in $scratch/warm.
+# The script defines `metrics_of SIDE`, and `warm_round CASE SIDE`, which loads GrainDb for WARM (10) seconds.
+warm_up() { # case sides...
+    local side before after is_warm most_rounds=20
+    for _ in $(seq "$most_rounds"); do
+        is_warm=true
+        for side in "${@:2}"; do
+            before=$(compiling_milliseconds "$side")
+            warm_round "$1" "$side"
+            after=$(compiling_milliseconds "$side")
+            [ $((after - before)) -lt $((1000 * ${WARM:-10} / 10)) ] || is_warm=false
+        done >"$scratch/warm"
+        if $is_warm; then return; fi
+    done
+    echo "nodes still compile after $most_rounds rounds of $1; raise WARM" >&2
+    exit 1
+}
+
 urls() { seq -s , -f 'http://127.0.0.1:%g' "$1" $(($1 + 2)); } # port: it and the next two
 
 start_graindb() { # name program port: three nodes, on this port and the next five
