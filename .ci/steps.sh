@@ -59,16 +59,18 @@ trap 'exit 130' INT TERM
 # beside FUNCTION: runs its steps while the caller goes on. `rejoin` waits for them, and then prints and counts them.
 beside() {
     mkdir "$scratch/lane"
-    (
-        scratch=$scratch/lane passed=0 failed=0 skipped=() failures=()
-        log=$scratch/log GRAINDB_TEST_JOURNAL=$scratch/journal SharedCompilationId+=-lane
-        trap end_group EXIT
-        trap 'exit 130' TERM
-        "$1"
-        say "passed=\$((passed + $passed)) failed=\$((failed + $failed))" \
-            "skipped+=(${skipped[*]@Q}) failures+=(${failures[*]@Q})" >"$scratch/counts"
-    ) >"$scratch/lane/output" 2>&1 &
+    run_lane "$1" >"$scratch/lane/output" 2>&1 &
     lane=$!
+}
+
+run_lane() { # function: in a subshell, with files and counts of its own
+    scratch=$scratch/lane passed=0 failed=0 skipped=() failures=()
+    log=$scratch/log GRAINDB_TEST_JOURNAL=$scratch/journal SharedCompilationId+=-lane
+    trap end_group EXIT
+    trap 'exit 130' TERM
+    "$1"
+    say "passed=\$((passed + $passed)) failed=\$((failed + $failed))" \
+        "skipped+=(${skipped[*]@Q}) failures+=(${failures[*]@Q})" >"$scratch/counts"
 }
 
 rejoin() {
