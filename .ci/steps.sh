@@ -51,7 +51,10 @@ end_group() {
     group=
 }
 
-end_lane() { [ -z "$lane" ] || { kill "$lane" 2>/dev/null && wait "$lane"; } || true; }
+end_lane() {
+    [ -z "$lane" ] || kill "$lane" 2>/dev/null || true
+    rejoin
+}
 
 trap 'end_group; end_lane; rm -rf "$scratch"' EXIT
 trap 'exit 130' INT TERM
