@@ -6,7 +6,7 @@
 # Each side has three processes and KEYS (1200000) values of 256 random characters. MEGABYTES (32) is the memory budget
 # of the side `disk`, and shared_buffers of PostgreSQL. Gets are medians of ROUNDS (5) rounds of SECS (3) seconds, in
 # turn. Then `disk` takes puts of new keys for MINUTES (10) without a pause, and the others before and after that.
-# Each load first runs in rounds of WARM (10) seconds, until the nodes hardly compile any more.
+# GrainDb first gets each load in rounds of WARM (10) seconds, until its nodes hardly compile any more.
 # BASE_PORT (28100), CONFIGURATION (Release). Needs Debian's postgresql.
 # For Linux.
 set -euo pipefail
@@ -59,7 +59,7 @@ for keys in 20000 "$KEYS"; do
     done
 done
 
-warm_up "put $all_keys" disk memory
+warm_up "put $KEYS" disk memory
 puts postgres 20
 puts memory 20
 puts disk $((${MINUTES:-10} * 60))
