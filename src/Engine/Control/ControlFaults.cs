@@ -32,6 +32,8 @@ internal static class ControlFaults
         KeepLowEpoch = new(),
         // A leader waits for a new replica whose node is down, or no longer wanted.
         CopyInVain = new(),
+        // A recovery is planned on the log of a replica that still leads.
+        PreviewAtOnce = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
         // A node that looks for the catalog waits for the answers of all nodes.

@@ -9,6 +9,7 @@ namespace GrainDb.Simulation.Cluster;
 internal sealed class MemberTable(SimulatedCluster cluster)
 {
     public static readonly TimeSpan DeclaredDeadAfter = TimeSpan.FromSeconds(4.5);
+    public static readonly TimeSpan AnnouncedWithin = TimeSpan.FromMilliseconds(300);
 
     private ImmutableSortedDictionary<string, string> _members = ImmutableSortedDictionary.Create<string, string>(
         StringComparer.Ordinal
@@ -44,7 +45,11 @@ internal sealed class MemberTable(SimulatedCluster cluster)
     private void Announce()
     {
         foreach (var node in cluster.Running)
-            cluster.World.Schedule(TimeSpan.FromMilliseconds(cluster.Random.Next(300)), node.Process, () => Tell(node));
+            cluster.World.Schedule(
+                TimeSpan.FromMilliseconds(cluster.Random.Next((int)AnnouncedWithin.TotalMilliseconds)),
+                node.Process,
+                () => Tell(node)
+            );
     }
 
     private void Tell(NodeProcess node)

@@ -45,10 +45,14 @@ internal sealed class RangeRecovery(
     /// <summary>Longer than an election, and shorter than a client waits.</summary>
     private static readonly TimeSpan CatalogTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>Longer than a leader keeps a range without a majority.</summary>
+    private static readonly TimeSpan StepDownTime = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
+
     public async Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)
     {
-        var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
-        var stranded = await FindStrandedAsync(plan, cancellationToken);
+        var (plan, stranded) = await PlanAtRestAsync(request, cancellationToken);
         var partitions = plan.FindStrandedPartitions();
         var digest = RecoveryPlan.DigestOf([.. stranded, .. partitions]);
         if (stranded is [])
@@ -248,6 +252,21 @@ internal sealed class RangeRecovery(
                 cancellationToken
             );
         return view.Current!;
+    }
+
+    /// <summary>A leader appends until its lease ends, and each record would outdate the plan.</summary>
+    private async Task<(RecoveryPlan Plan, List<StrandedRange> Stranded)> PlanAtRestAsync(
+        RecoveryRequest request,
+        CancellationToken cancellationToken
+    )
+    {
+        for (var budget = new TimeBudget(time, StepDownTime); ; )
+        {
+            var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
+            var stranded = await FindStrandedAsync(plan, cancellationToken);
+            if (!stranded.Exists(plan.IsStillLed) || !await budget.TryPauseAsync(Round, cancellationToken))
+                return (plan, stranded);
+        }
     }
 
     /// <summary>Every node that is up must answer, so that no replica is overlooked.</summary>

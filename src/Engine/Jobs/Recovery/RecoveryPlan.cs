@@ -136,6 +136,11 @@ internal sealed class RecoveryPlan(
                     .Select(row => row.Holder)
             );
 
+    /// <summary>Whether a live node still leads it. A candidate reports that role too, but no epoch.</summary>
+    public bool IsStillLed(StrandedRange range) =>
+        _replicas[range.Range.Id].Any(each => each.Report is { Role: ReplicaRole.Leader, Epoch.Value: > 0 })
+        && !ControlFaults.PreviewAtOnce;
+
     /// <summary>Whether the voters on lost nodes are a majority.</summary>
     public bool MayStillServe(StrandedRange range) =>
         range.Range.Replicas.Count(voter => !reports.ContainsKey(voter.Node)) * 2 > range.Range.Replicas.Length;

@@ -1,0 +1,54 @@
+using GrainDb.Engine.Control;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Recovery;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>A recovery that begins sooner than those of the seeds.</summary>
+public sealed class RecoveryTests
+{
+    [Theory]
+    [InlineData(null, null)]
+    [InlineData(nameof(ControlFaults.PreviewAtOnce), ErrorCode.PlanOutdated)]
+    public void A_write_to_the_remaining_leader_does_not_outdate_a_preview(string? error, ErrorCode? expected)
+    {
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(4));
+        cluster.Create(new() { Name = ControlKeys.Keyspace, ReplicationFactor = 2 });
+        var keys = new ControlKeys(cluster);
+        keys.Write(5);
+        var leader = cluster.Leading(keys.Ranges[0].Id)!;
+        var lost = keys.Ranges[0].Nodes.Single(node => node != leader);
+        var request = new RecoveryRequest([lost], ControlKeys.Keyspace);
+
+        // As on one host, the others hear of the death at once. The leader then still has its lease.
+        cluster.Members.DeclareDeadLater(cluster[lost]);
+        cluster.Wait(MemberTable.DeclaredDeadAfter);
+        cluster.Kill(lost);
+        cluster.Wait(MemberTable.AnnouncedWithin);
+        RecoveryPreview preview = null!;
+        cluster.Insist("a preview", async node =>
+            preview = await node.Node.Repairs.Recovery.PreviewAsync(request, CancellationToken.None)
+        );
+        keys.Write(1, through: leader);
+        ErrorCode? refusal = null;
+        cluster.Insist("a recovery", async node =>
+        {
+            try
+            {
+                await node.Node.Repairs.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+            }
+            catch (GrainDbException refused)
+            {
+                refusal = refused.Failure.Code;
+            }
+        });
+
+        Assert.Single(preview.Ranges);
+        Assert.Equal(expected, refusal);
+        Assert.Empty(cluster.World.Failures);
+    }
+}
