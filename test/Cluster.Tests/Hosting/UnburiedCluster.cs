@@ -43,7 +43,9 @@ internal sealed class UnburiedCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        Network.Heal();
+        // The data is not needed, and an orderly stop may wait for calls that were swallowed.
+        foreach (var node in Cluster.Nodes.Where(node => node.IsRunning))
+            Cluster.Kill(node);
         await Cluster.DisposeAsync();
         _directory.Dispose();
     }
