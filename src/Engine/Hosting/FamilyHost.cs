@@ -122,6 +122,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
                     Detail = "its files are being deleted",
                 }
             : slot.Broken is { } broken ? idle with { State = ReplicaState.Broken, Detail = broken.Detail }
+            : slot.Life.UnmendedReason is { } reason ? idle with { State = ReplicaState.Broken, Detail = reason }
             : slot.Report(idle, isDiskFull: Storage.Room.FullReason is not null);
     }
 

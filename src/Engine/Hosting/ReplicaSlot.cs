@@ -15,6 +15,7 @@ namespace GrainDb.Engine.Hosting;
 internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) : FamilySlot(range, node, life)
 {
     private volatile Unfinished? _unfinished;
+    private volatile bool _wasClosedWithoutVote;
 
     /// <summary>In memory; null when it is not.</summary>
     public volatile ReplicaAcceptor? Acceptor;
@@ -82,7 +83,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         if (LeftBehind is { } behind)
             idle = idle with { FollowersBehind = Array.ConvertAll(behind, voter => voter.Id) };
         if (Acceptor is not { } acceptor)
-            return idle;
+            return _wasClosedWithoutVote ? idle with { State = ReplicaState.Recovering } : idle;
         var replica = acceptor.Replica;
         var figures = replica.GetFigures();
         var leader = Leader is { IsStopped: false } serving ? serving : null;
@@ -127,6 +128,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         var acceptor = Acceptor!;
         if (LeftBehind is null)
             _unfinished = null; // only the open log tells that a later leader has taken over
+        _wasClosedWithoutVote = acceptor is { IsRecovering: true, IsUnfilled: false };
         Acceptor = null;
         return scheduler.RunAsync(acceptor.Dispose);
     }

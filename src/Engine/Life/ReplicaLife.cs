@@ -25,6 +25,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     private volatile LifeState _state;
     private volatile string? _brokenReason;
+    private volatile string? _unmendedReason;
     private volatile string? _problem;
     private volatile Remedy _remedy;
     private volatile bool _hasDiskFailed;
@@ -50,6 +51,12 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
 
     /// <summary>Why it is broken; null when it is not.</summary>
     public string? BrokenReason => _brokenReason;
+
+    /// <summary>
+    /// Why it was broken, until an opening has succeeded. <see cref="BrokenReason"/> is null during each attempt, and
+    /// an operator must not take the replica for sound then.
+    /// </summary>
+    internal string? UnmendedReason => _brokenReason ?? _unmendedReason;
 
     /// <summary>Whether it is broken by a failed call on a file, and no opening has found damage since.</summary>
     internal bool HasDiskFailed => _brokenReason is not null && _hasDiskFailed;
@@ -79,6 +86,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     {
         ArgumentNullException.ThrowIfNull(tryPutAside);
         var wasBroken = _brokenReason is not null;
+        _unmendedReason = UnmendedReason;
         if (!FindsDamage(open) || !wasBroken || !byLeader || !MayBegin(ref _rebuiltAt, PauseBetweenRebuilds))
             return;
         try
@@ -118,7 +126,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     public void Retire() => IsRetired = true;
 
     /// <summary>Its files are deleted.</summary>
-    public void Removed() => (_state, _brokenReason) = (LifeState.Removed, null);
+    public void Removed() => (_state, _brokenReason, _unmendedReason) = (LifeState.Removed, null, null);
 
     private void BreakWith(Remedy remedy, LifeNews news, string reason, bool hasDiskFailed = false)
     {
@@ -137,7 +145,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         try
         {
             open();
-            (_state, _problem) = (LifeState.Open, null);
+            (_state, _problem, _unmendedReason) = (LifeState.Open, null, null);
             if (brokenBefore is not null)
                 tell(LifeNews.Reopened, brokenBefore);
             return false;

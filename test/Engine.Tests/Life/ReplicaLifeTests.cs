@@ -48,6 +48,26 @@ public sealed class ReplicaLifeTests
     }
 
     [Fact]
+    public void A_damaged_replica_is_unmended_during_every_attempt_until_one_succeeds()
+    {
+        var life = Life();
+        var found = new Queue<Exception>([Damage, Damage, Passing]);
+        List<string?> seen = [];
+        for (var use = 0; use < 3; use++)
+            life.Open(byLeader: true, Open, () => true);
+
+        Assert.Equal([null, Damage.Message, Damage.Message, Damage.Message], seen);
+        Assert.Equal((LifeState.Open, null), (life.State, life.UnmendedReason));
+
+        void Open()
+        {
+            seen.Add(life.UnmendedReason);
+            if (found.TryDequeue(out var exception))
+                throw exception;
+        }
+    }
+
+    [Fact]
     public void A_voting_replica_whose_log_failed_is_opened_again_at_once_and_then_after_a_pause()
     {
         var life = Opened();

@@ -51,13 +51,16 @@ public sealed class OperationTests
         application.StopSubscribers(true);
         await application.PublishAsync("before the damage");
         await database.KillAsync(damaged);
-        foreach (var range in await first.RangesAsync("keyspace=orleans-streams"))
-            FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
-        foreach (var range in await first.RangesAsync("keyspace=orleans-state"))
-            FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
-        foreach (var range in await first.RangesAsync("keyspace=orleans-events"))
+        foreach (var range in await RangesToDamageAsync())
             FlipBit(Path.Combine(data.Path, damaged.Name), (long)range!["id"]!);
         await database.RestartAsync(damaged);
+
+        // Nobody knows of the damage before the node has opened the replica.
+        await UntilAsync(async () =>
+            (await RangesToDamageAsync())
+                .SelectMany(range => range!["replicas"]!.AsArray())
+                .All(replica => (string?)replica!["state"] is "broken" or "recovering" or "member")
+        );
         await UntilAsync(async () => (await first.RangesAsync("unhealthy=true")).Count == 0);
 
         // Now every majority needs the replicas that were damaged.
@@ -71,6 +74,11 @@ public sealed class OperationTests
             "before the damage",
             "after the damage"
         );
+
+        async Task<IEnumerable<JsonNode?>> RangesToDamageAsync() =>
+            (await first.RangesAsync("")).Where(range =>
+                (string?)range!["keyspace"] is "orleans-streams" or "orleans-state" or "orleans-events"
+            );
 
         static string[] SplitsOf(string keyspace) =>
             keyspace switch

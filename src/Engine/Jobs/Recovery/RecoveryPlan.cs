@@ -45,7 +45,7 @@ internal sealed class RecoveryPlan(
                 && (
                     snapshot.FindMove(range.Id) is not null
                     || snapshot.Catalog.SkippedFrom is not null
-                    // A closed replica does not report that it has lost its vote with the journal.
+                    // Before it is opened, a replica does not report that it has lost its vote with the journal.
                     || _replicas[range.Id].All(each => each.Report.State == ReplicaState.Idle)
                     || !range.Replicas.All(voter => Has(range.Id, voter))
                 )

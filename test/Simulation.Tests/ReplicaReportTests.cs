@@ -1,0 +1,73 @@
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Control;
+using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
+
+namespace GrainDb.Simulation.Tests;
+
+/// <summary>An operator stops the next node when no replica reports a problem.</summary>
+public sealed class ReplicaReportTests
+{
+    [Fact]
+    public void A_damaged_replica_never_looks_idle_before_it_votes_again()
+    {
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
+        cluster.Create(new() { Name = ControlKeys.Keyspace });
+        var keys = new ControlKeys(cluster);
+        keys.Write(20);
+        var range = keys.Ranges[0].Id;
+        var replica = keys.Ranges[0].Replicas.First(each => each.Node != cluster.Leading(range));
+        var node = cluster[replica.Node];
+        var disk = node.Machine.Disk;
+        cluster.Cut(node.Name);
+        Unload();
+        var directory = node.Storage.DirectoryOf(range);
+        foreach (var log in disk.ListFiles(directory).Where(name => name.EndsWith(".log", StringComparison.Ordinal)))
+            disk.FlipBit(Path.Combine(directory, log), offset: 20, bit: 0);
+        node.Machine.HadDamage = true;
+        node.Machine.Damaged.Add(replica.Id);
+        Open();
+        Assert.Equal(ReplicaState.Broken, State());
+
+        // An opening is one step of the simulator, so only the disk sees its middle.
+        HashSet<ReplicaState> whileOpened = [];
+        var faults = disk.Faults;
+        disk.Faults = _ =>
+        {
+            whileOpened.Add(State());
+            return DiskFault.None;
+        };
+        Open();
+        disk.Faults = faults;
+        Assert.Contains(ReplicaState.Broken, whileOpened);
+        Assert.DoesNotContain(ReplicaState.Idle, whileOpened);
+        Unload();
+        Assert.Equal(ReplicaState.Recovering, State());
+
+        cluster.HealNetwork();
+        Assert.True(cluster.Until(() => State() == ReplicaState.Member, SimulatedCluster.EndsWithin));
+        cluster.Cut(node.Name);
+        Unload();
+        Assert.Equal(ReplicaState.Idle, State());
+        Assert.Empty(cluster.World.Failures);
+
+        ReplicaState State() => node.Replicas.Report(range, replica.Id).State;
+
+        void Open() => Run(() => node.Replicas.FindAsync(range, replica.Id, byLeader: true).AsTask());
+
+        void Unload()
+        {
+            cluster.Wait(TimeSpan.FromMilliseconds(200)); // a message on its way would open the replica
+            Run(() => node.Replicas.UnloadAsync(range, CancellationToken.None));
+            Assert.Null(node.Replicas.FindOpen(range));
+        }
+
+        void Run(Func<Task> work)
+        {
+            Task? running = null;
+            cluster.Begin(node, _ => running = work());
+            Assert.True(cluster.Until(() => running is { IsCompletedSuccessfully: true }, SimulatedCluster.EndsWithin));
+        }
+    }
+}
