@@ -10,7 +10,7 @@ namespace GrainDb.Simulation.Tests;
 public sealed class ReplicaReportTests
 {
     [Fact]
-    public void A_damaged_replica_never_looks_idle_before_it_votes_again()
+    public void A_damaged_replica_never_looks_idle_and_wakes_its_range_to_get_its_vote()
     {
         using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
         cluster.Create(new() { Name = ControlKeys.Keyspace });
@@ -20,7 +20,9 @@ public sealed class ReplicaReportTests
         var replica = keys.Ranges[0].Replicas.First(each => each.Node != cluster.Leading(range));
         var node = cluster[replica.Node];
         var disk = node.Machine.Disk;
-        cluster.Cut(node.Name);
+        cluster.Wait(TimeSpan.FromSeconds(1)); // the leader must leave nobody behind, or it would wake the range
+        var leader = cluster[cluster.Leading(range)!];
+        cluster.Begin(leader, _ => leader.Replicas.UnloadAsync(range, CancellationToken.None));
         Unload();
         var directory = node.Storage.DirectoryOf(range);
         foreach (var log in disk.ListFiles(directory).Where(name => name.EndsWith(".log", StringComparison.Ordinal)))
@@ -45,7 +47,7 @@ public sealed class ReplicaReportTests
         Unload();
         Assert.Equal(ReplicaState.Recovering, State());
 
-        cluster.HealNetwork();
+        Assert.Null(cluster.Leading(range));
         Assert.True(cluster.Until(() => State() == ReplicaState.Member, SimulatedCluster.EndsWithin));
         cluster.Cut(node.Name);
         Unload();

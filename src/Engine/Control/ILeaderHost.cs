@@ -28,7 +28,10 @@ internal interface ILeaderHost
     /// <summary>The same, or one that campaigns or is stopping.</summary>
     RangeLeader? FindContender(RangeId range);
 
-    /// <summary>The voters that lacked records when the range's last leader ended here; null for none.</summary>
+    /// <summary>
+    /// The voters for which an idle range must wake: this node's, if it has lost its vote, or those that lacked records
+    /// when the last leader ended here. Null for none.
+    /// </summary>
     ReplicaDescriptor[]? FindLeftBehind(RangeId range);
 
     /// <summary>Campaigns unless a leader serves here. Only <see cref="LeaderCampaign"/> calls this.</summary>

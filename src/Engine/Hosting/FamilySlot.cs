@@ -17,6 +17,8 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 
     public ReplicaLife Life => life;
 
+    protected string NodeName => node;
+
     /// <summary>One step at a time.</summary>
     public Turns Turn { get; } = new();
 
@@ -60,7 +62,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
             Break(replica, reason);
     }
 
-    /// <summary>Completes what is reported of an idle replica, where this one is in memory.</summary>
+    /// <summary>Adds what the slot knows to the report of an idle replica.</summary>
     /// <param name="idle">The report of an idle one.</param>
     /// <param name="isDiskFull">Now. A log keeps what its last write met until the next one.</param>
     public abstract ReplicaReport Report(ReplicaReport idle, bool isDiskFull);

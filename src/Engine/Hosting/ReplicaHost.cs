@@ -114,7 +114,8 @@ internal sealed class ReplicaHost(
 
     public RangeLeader? FindContender(RangeId range) => FindSlot(range)?.Leader;
 
-    public ReplicaDescriptor[]? FindLeftBehind(RangeId range) => FindSlot(range)?.LeftBehind;
+    public ReplicaDescriptor[]? FindLeftBehind(RangeId range) =>
+        FindSlot(range) is { } slot ? slot.LeftWithoutVote ?? slot.LeftBehind : null;
 
     public async Task<Failure?> LeadAsync(
         RangeDescriptor descriptor,

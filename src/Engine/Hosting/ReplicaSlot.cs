@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Hosting;
 internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) : FamilySlot(range, node, life)
 {
     private volatile Unfinished? _unfinished;
-    private volatile bool _wasClosedWithoutVote;
+    private volatile ReplicaDescriptor[]? _closedWithoutVote;
 
     /// <summary>In memory; null when it is not.</summary>
     public volatile ReplicaAcceptor? Acceptor;
@@ -53,6 +53,11 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         _unfinished is { } unfinished && !(Acceptor?.LastEpoch > unfinished.Epoch) ? unfinished.Voters : null;
 
     /// <summary>
+    /// This replica, if it left the memory without its vote and still lacks that. Only a leader gives it back.
+    /// </summary>
+    public ReplicaDescriptor[]? LeftWithoutVote => Acceptor is { IsRecovering: false } ? null : _closedWithoutVote;
+
+    /// <summary>
     /// A leader is idle when nobody asks it anything and it fills no replica; a follower when its leader has stopped
     /// and falls silent.
     /// </summary>
@@ -83,7 +88,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         if (LeftBehind is { } behind)
             idle = idle with { FollowersBehind = Array.ConvertAll(behind, voter => voter.Id) };
         if (Acceptor is not { } acceptor)
-            return _wasClosedWithoutVote ? idle with { State = ReplicaState.Recovering } : idle;
+            return _closedWithoutVote is null ? idle : idle with { State = ReplicaState.Recovering };
         var replica = acceptor.Replica;
         var figures = replica.GetFigures();
         var leader = Leader is { IsStopped: false } serving ? serving : null;
@@ -128,7 +133,11 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         var acceptor = Acceptor!;
         if (LeftBehind is null)
             _unfinished = null; // only the open log tells that a later leader has taken over
-        _wasClosedWithoutVote = acceptor is { IsRecovering: true, IsUnfilled: false };
+
+        // An unfilled replica has lost nothing, and its job fills it.
+        _closedWithoutVote = acceptor is { IsRecovering: true, IsUnfilled: false }
+            ? [new(NodeName, acceptor.Id)]
+            : null;
         Acceptor = null;
         return scheduler.RunAsync(acceptor.Dispose);
     }

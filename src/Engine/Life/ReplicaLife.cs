@@ -53,8 +53,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     public string? BrokenReason => _brokenReason;
 
     /// <summary>
-    /// Why it was broken, until an opening has succeeded. <see cref="BrokenReason"/> is null during each attempt, and
-    /// an operator must not take the replica for sound then.
+    /// Why it broke, or its disk refused to open it, until an opening has succeeded. <see cref="BrokenReason"/> is null
+    /// during each attempt, and an operator must not take the replica for sound then.
     /// </summary>
     internal string? UnmendedReason => _brokenReason ?? _unmendedReason;
 
@@ -86,7 +86,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     {
         ArgumentNullException.ThrowIfNull(tryPutAside);
         var wasBroken = _brokenReason is not null;
-        _unmendedReason = UnmendedReason;
+        _unmendedReason = _brokenReason ?? _unmendedReason;
         if (!FindsDamage(open) || !wasBroken || !byLeader || !MayBegin(ref _rebuiltAt, PauseBetweenRebuilds))
             return;
         try
@@ -159,6 +159,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
             when (exception is IOException || !(votes || exception is WalCorruptionException or InvalidDataException))
         {
             _brokenReason = brokenBefore; // the next attempt may find nothing wrong
+            if (exception is WalIOException { IsInUse: false } && !Descriptors.IsLack(exception))
+                _unmendedReason = exception.Message;
             Tell(LifeNews.NotOpened, exception);
             return false;
         }

@@ -67,6 +67,21 @@ public sealed class ReplicaLifeTests
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_first_opening_that_the_disk_refuses_shows_unless_the_file_is_only_in_use(bool isInUse)
+    {
+        var life = Life();
+        var refusal = new WalIOException("open", "wal-1.log", 5, "it fails") { IsInUse = isInUse };
+
+        Use(life, found: refusal);
+
+        Assert.Equal(isInUse ? null : refusal.Message, life.UnmendedReason);
+        Assert.True(Use(life));
+        Assert.Null(life.UnmendedReason);
+    }
+
     [Fact]
     public void A_voting_replica_whose_log_failed_is_opened_again_at_once_and_then_after_a_pause()
     {

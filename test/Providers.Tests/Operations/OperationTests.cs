@@ -59,6 +59,7 @@ public sealed class OperationTests
         await UntilAsync(async () =>
             (await RangesToDamageAsync())
                 .SelectMany(range => range!["replicas"]!.AsArray())
+                .Where(replica => (string?)replica!["node"] == damaged.Name)
                 .All(replica => (string?)replica!["state"] is "broken" or "recovering" or "member")
         );
         await UntilAsync(async () => (await first.RangesAsync("unhealthy=true")).Count == 0);

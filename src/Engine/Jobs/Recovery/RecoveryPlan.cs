@@ -46,7 +46,8 @@ internal sealed class RecoveryPlan(
                     snapshot.FindMove(range.Id) is not null
                     || snapshot.Catalog.SkippedFrom is not null
                     // Before it is opened, a replica does not report that it has lost its vote with the journal.
-                    || _replicas[range.Id].All(each => each.Report.State == ReplicaState.Idle)
+                    || _replicas[range.Id]
+                        .All(each => each.Report.State is ReplicaState.Idle or ReplicaState.Recovering)
                     || !range.Replicas.All(voter => Has(range.Id, voter))
                 )
             )
