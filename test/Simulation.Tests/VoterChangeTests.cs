@@ -70,12 +70,69 @@ public sealed class VoterChangeTests
         Assert.Empty(cluster.World.Failures);
     }
 
-    private static void StallRepairOfLastVoter(SimulatedCluster cluster, RangeDescriptor range)
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData(nameof(ControlFaults.ReplaceBeforeRow), 2)]
+    public void The_row_lacks_at_most_one_voter_while_two_are_replaced(string? error, int lacking)
     {
-        var node = cluster.MachineOf(range.Replicas[^1].Node);
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(6));
+        var keys = Fill(cluster);
+        Move(cluster, keys.Ranges[0], [.. cluster.Names.Except(cluster.Catalog.FindRange(RangeId.Meta)!.Nodes)]);
+        cluster.AwaitJobs();
+        var range = keys.Ranges[0];
+        var leader = cluster.Leading(range.Id);
+        cluster.Network.Drops = message => message.From == leader && range.On(message.To) is null; // to the catalog
+
+        var lost = Array.FindAll(range.Replicas, voter => voter.Node != leader);
+        foreach (var voter in lost)
+        {
+            KillAndLoseReplica(cluster, range, voter.Node).Start();
+            cluster.Wait(TimeSpan.FromSeconds(20));
+        }
+
+        Assert.Equal(lacking, cluster.Serving(range.Id)!.Configuration.Voters.Except(keys.Ranges[0].Replicas).Count());
+        cluster.HealNetwork();
+        Assert.True(cluster.Until(() => !keys.Ranges[0].Replicas.Intersect(lost).Any(), SimulatedCluster.EndsWithin));
+        Assert.Empty(cluster.World.Failures);
+    }
+
+    [Theory]
+    [InlineData(null, 100, true)]
+    [InlineData(null, 180, true)]
+    [InlineData(nameof(ControlFaults.OneGrace), 100, false)]
+    public void A_distant_transferee_wins_while_requests_reach_the_others(string? error, int oneWayMs, bool wins)
+    {
+        using var made = DeliberateErrors.Make(typeof(ControlFaults), error);
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), Profile.WithFixedRanges(3));
+        var range = Fill(cluster).Ranges[0];
+        var distant = range.Replicas[^1].Node;
+        cluster.Network.Distance = (from, to) =>
+            TimeSpan.FromMilliseconds(from != to && (from == distant || to == distant) ? oneWayMs : 0);
+
+        Move(cluster, range, [.. range.Nodes.Reverse()]);
+        for (var round = 0; round < 500 && cluster.Leading(range.Id) != distant; round++)
+        {
+            cluster[range.Replicas[round % 2].Node].GetRequest(range.Id);
+            cluster.Wait(TimeSpan.FromMilliseconds(20));
+        }
+
+        Assert.Contains(cluster.Handovers, handover => handover.To == distant);
+        Assert.Equal(wins, cluster.Leading(range.Id) == distant);
+    }
+
+    private static Machine KillAndLoseReplica(SimulatedCluster cluster, RangeDescriptor range, string name)
+    {
+        var node = cluster.MachineOf(name);
         node.Kill();
         node.HadDamage = true;
         node.Disk.Rename($"{node.RangesDirectory}/{range.Id}", $"{node.RangesDirectory}/mislaid");
+        return node;
+    }
+
+    private static void StallRepairOfLastVoter(SimulatedCluster cluster, RangeDescriptor range)
+    {
+        var node = KillAndLoseReplica(cluster, range, range.Replicas[^1].Node);
         cluster.Network.Drops = message =>
             message.Content is AppendRequest append
             && node.IsUp

@@ -3,6 +3,9 @@ namespace GrainDb.Engine.Control;
 /// <summary>Decides whether a node may begin a campaign, whoever has asked for it.</summary>
 internal static class CampaignGate
 {
+    /// <summary>A transferee's trial, request for a promise and first append each come a round trip later.</summary>
+    private const int RoundsOfHandover = 3;
+
     /// <param name="facts">What the node knows.</param>
     /// <param name="reason">Why it was asked.</param>
     /// <param name="options">The times.</param>
@@ -25,11 +28,20 @@ internal static class CampaignGate
             && replica.Transferee is { } next
             && next != self
             && health[next].IsUp
-            && replica.LeaseOverFor < options.TransferGrace
+            && MayStillWin(replica, options.TransferGrace)
             && !ControlFaults.NoTransferGrace
         )
             return $"the range is being handed to node {next}";
 
         return facts.IsDraining && !ControlFaults.IgnoreDrain ? $"node {self} is stopping" : null;
     }
+
+    /// <summary>Each round renews the grace, or a distant transferee would never win while requests arrive.</summary>
+    private static bool MayStillWin(ReplicaFacts replica, TimeSpan grace) =>
+        replica.LeaseOverFor < grace
+        || (
+            replica.SinceVoteForTransferee < grace
+            && replica.LeaseOverFor < grace * RoundsOfHandover
+            && !ControlFaults.OneGrace
+        );
 }

@@ -24,6 +24,8 @@ internal static class ControlFaults
         NoBackoff = new(),
         // A request makes the old leader campaign against its transferee.
         NoTransferGrace = new(),
+        // A transferee has one grace for its whole campaign, however far away it is.
+        OneGrace = new(),
         // A request fails at once if the leader has another version of the catalog.
         RefuseAtOnce = new(),
         // A leader deletes the replica that leaves before the new voters are committed.
@@ -36,6 +38,8 @@ internal static class ControlFaults
         PreviewAtOnce = new(),
         // A leader without a majority begins to replace a lost voter.
         ReplaceWithoutQuorum = new(),
+        // A leader replaces a lost voter before the range's row has the last change.
+        ReplaceBeforeRow = new(),
         // A node that looks for the catalog waits for the answers of all nodes.
         AwaitSilentNodes = new(),
         // Only the leader that began a split knows of it.

@@ -37,7 +37,7 @@ internal sealed record ControlOptions
     /// <summary>The same for a range without a leader, whose replicas may have to load first.</summary>
     public TimeSpan ColdTurn { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long after a leader has stepped down only its transferee campaigns.</summary>
+    /// <summary>How long the other voters wait for each round of a transferee's campaign.</summary>
     public TimeSpan TransferGrace { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The pauses between handovers to a node that loses its elections.</summary>

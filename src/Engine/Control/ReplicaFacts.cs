@@ -18,6 +18,9 @@ internal sealed record ReplicaFacts
     /// <summary>The node that the last leader named as the next, while no other leads; otherwise null.</summary>
     public string? Transferee { get; init; }
 
+    /// <inheritdoc cref="ReplicaAcceptor.SinceVoteForTransferee"/>
+    public TimeSpan? SinceVoteForTransferee { get; init; }
+
     /// <summary>How long ago the last lease that the replica granted has ended; negative while it runs.</summary>
     public TimeSpan LeaseOverFor { get; init; }
 
@@ -58,6 +61,7 @@ internal sealed record ReplicaFacts
             Voters = health.IsAnyCutOff ? replica.Configuration.Voters : [],
             LeaderNode = replica.LeaderNode,
             Transferee = replica is { ExpectsLeader: false, Transferee: { Length: > 0 } named } ? named : null,
+            SinceVoteForTransferee = replica.SinceVoteForTransferee,
             LeaseOverFor = replica.LeaseOverFor,
             IsPaused =
                 leader is null && replica.ExpectsLeader && replica.LeaseOverFor > TimeSpan.Zero && replica.IsPaused,

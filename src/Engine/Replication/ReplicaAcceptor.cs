@@ -49,6 +49,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
     private IContender? _contender;
     private bool _disposed;
 
+    // A timestamp; zero for never. Volatile.
+    private long _votedForTransferee;
+
     /// <summary>Opens a replica to candidates and leaders.</summary>
     /// <param name="replica">Its durable state.</param>
     /// <param name="options">Times and bounds.</param>
@@ -146,6 +149,10 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// </summary>
     public string Transferee { get; private set; } = "";
 
+    /// <summary>How long ago it granted a trial or a promise to a transferee; null if it never did.</summary>
+    internal TimeSpan? SinceVoteForTransferee =>
+        Volatile.Read(ref _votedForTransferee) is var voted and not 0 ? _time.GetElapsedTime(voted) : null;
+
     /// <summary>How long ago the lease that was granted last ended; not positive while it runs.</summary>
     public TimeSpan LeaseOverFor => _leases.OverFor;
 
@@ -154,7 +161,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
 
     /// <summary>
     /// Promises to accept no lower epoch, unless another leader's lease is running. Durable when it returns. A trial
-    /// changes nothing.
+    /// promises nothing.
     /// </summary>
     /// <exception cref="WalBrokenException">The promise cannot be written: the replica is broken.</exception>
     public PromiseAnswer Promise(PromiseRequest request)
@@ -167,6 +174,8 @@ public sealed partial class ReplicaAcceptor : IDisposable
             ObjectDisposedException.ThrowIf(_disposed, this);
             if (CheckPromise(request) is { } refusal)
                 return refusal;
+            if (request.Candidate.Node == Transferee)
+                Volatile.Write(ref _votedForTransferee, _time.GetTimestamp());
             if (request.IsTrial)
                 return Granted();
             RecordPromise(request.Epoch, request.Candidate);

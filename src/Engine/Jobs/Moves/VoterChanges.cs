@@ -49,22 +49,27 @@ internal sealed class VoterChanges(
         if (configuration.IsJoint)
             return Finishing(leader, FinishAsync);
 
+        // Only voters in the row can campaign. After two changes without it, a majority might have none of them.
+        if (catalog.Find(range) is not { } row)
+            return null;
+        var isFormed = CatalogRange.IsFormed(row);
+        var isRowBehind = isFormed && !row.Replicas.ToHashSet().SetEquals(configuration.Voters);
         var move = catalog.Current?.FindMove(range);
         if (
             leader.LostVoters is [var lost, ..]
+            && (!isRowBehind || ControlFaults.ReplaceBeforeRow)
             && (CanReplace(leader, lost) || ControlFaults.ReplaceWithoutQuorum)
             && nodes.IsUp(lost.Node)
             && !room.HasRefused(lost.Node, range)
             && Keeps(move, lost.Node)
         )
             return Replacing(leader, lost);
-        if (catalog.Find(range) is not { } row || !CatalogRange.IsFormed(row))
-            return null;
-        if (!row.Replicas.ToHashSet().SetEquals(configuration.Voters))
+        if (isRowBehind)
             return Recording(leader);
 
         if (
-            move is null
+            !isFormed
+            || move is null
             || catalog.Current!.FindActive(row.Keyspace) is null
             || catalog.Current.FindSplit(range) is not null
         )
