@@ -52,7 +52,7 @@ internal sealed class RangeDemands(
     private List<RangeId> TakeDueCatchUps(CatalogSnapshot snapshot)
     {
         _catchUps.Review(
-            isLed: range => host.FindContender(range) is not null,
+            isLed: range => host.FindContender(range) is not null || host.FindOpen(range) is { ExpectsLeader: true },
             lacksRecords: range => host.FindLeftBehind(range) is not null
         );
         return

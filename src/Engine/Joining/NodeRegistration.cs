@@ -20,6 +20,7 @@ internal sealed partial class NodeRegistration(
     INodes nodes,
     NodeStorage storage,
     NodeReplicas replicas,
+    ReplicaHost strong,
     CatalogCache catalog,
     MetaFormation formation,
     LeaderRoutes routes,
@@ -180,10 +181,7 @@ internal sealed partial class NodeRegistration(
     /// <summary>Whether a recovery has left a replica that no node will use or delete.</summary>
     private bool IsKeptForOperator(CatalogSnapshot snapshot, RangeId range) =>
         snapshot.Catalog.HasSkipped(range)
-        || (
-            snapshot.FindSuccession(range) is { KeptUpTo: not null }
-            && replicas.HostOf(range).Report(range, Guid.Empty).State == ReplicaState.Broken
-        );
+        || (snapshot.FindSuccession(range) is { KeptUpTo: not null } && strong.FindSlot(range)?.Broken is not null);
 
     private async Task ForgetAsync(RangeId range)
     {

@@ -46,6 +46,7 @@ internal sealed class ControlParts
             nodes,
             replicas.Storage,
             replicas.All,
+            replicas.Strong,
             View,
             Formation,
             Routes,

@@ -49,15 +49,21 @@ internal sealed class VoterChanges(
         if (configuration.IsJoint)
             return Finishing(leader, FinishAsync);
 
-        // Only voters in the row can campaign. After two changes without it, a majority might have none of them.
         if (catalog.Find(range) is not { } row)
             return null;
         var isFormed = CatalogRange.IsFormed(row);
-        var isRowBehind = isFormed && !row.Replicas.ToHashSet().SetEquals(configuration.Voters);
+        var isRowBehind = isFormed && !HasVoters(row, configuration);
         var move = catalog.Current?.FindMove(range);
+
+        // Only voters in the row can campaign. After two changes without it, a majority might have none of them.
+        // The view may be ahead of the catalog's own row, which this node must save first.
         if (
             leader.LostVoters is [var lost, ..]
-            && (!isRowBehind || ControlFaults.ReplaceBeforeRow)
+            && (
+                !isRowBehind
+                || HasVoters(catalog.Current?.FindRange(range), configuration)
+                || ControlFaults.ReplaceBeforeRow
+            )
             && (CanReplace(leader, lost) || ControlFaults.ReplaceWithoutQuorum)
             && nodes.IsUp(lost.Node)
             && !room.HasRefused(lost.Node, range)
@@ -80,6 +86,9 @@ internal sealed class VoterChanges(
             ? Finishing(leader, DeleteOldAsync)
             : null;
     }
+
+    private static bool HasVoters(RangeDescriptor? row, RangeConfiguration configuration) =>
+        row?.Replicas.ToHashSet().SetEquals(configuration.Voters) == true;
 
     /// <summary>
     /// A change that cannot commit must not reach the log. It would need both the lost replica and the new one on the

@@ -46,6 +46,7 @@ internal sealed class RecoveryPlan(
                     snapshot.FindMove(range.Id) is not null
                     || snapshot.Catalog.SkippedFrom is not null
                     // Before it is opened, a replica does not report that it has lost its vote with the journal.
+                    // A recovering one outside the row must not hide that.
                     || _replicas[range.Id]
                         .All(each => each.Report.State is ReplicaState.Idle or ReplicaState.Recovering)
                     || !range.Replicas.All(voter => Has(range.Id, voter))
