@@ -24,11 +24,7 @@ public sealed class ReplicaReportTests
         var leader = cluster[cluster.Leading(range)!];
         cluster.Begin(leader, _ => leader.Replicas.UnloadAsync(range, CancellationToken.None));
         Unload();
-        var directory = node.Storage.DirectoryOf(range);
-        foreach (var log in disk.ListFiles(directory).Where(name => name.EndsWith(".log", StringComparison.Ordinal)))
-            disk.FlipBit(Path.Combine(directory, log), offset: 20, bit: 0);
-        node.Machine.HadDamage = true;
-        node.Machine.Damaged.Add(replica.Id);
+        ReplicaDamage.BreakLog(node, range, replica.Id);
         Open();
         Assert.Equal(ReplicaState.Broken, State());
 

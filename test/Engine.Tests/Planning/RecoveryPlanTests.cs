@@ -38,6 +38,32 @@ public sealed class RecoveryPlanTests
     public void A_replica_that_has_lost_records_does_not_count() =>
         Assert.Single(Find("eu4 eu5", On("eu1"), On("eu2"), On("eu3") with { CanVote = false }));
 
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    [InlineData(5, true)]
+    public void The_logs_are_asked_unless_a_majority_of_the_voters_is_open(int idle, bool areAsked)
+    {
+        var reports = Range.Replicas.Select(
+            (voter, index) =>
+            {
+                var state = index < idle ? ReplicaState.Idle : ReplicaState.Member;
+                var report = new ReplicaReport
+                {
+                    Range = Range.Id,
+                    Replica = voter.Id,
+                    State = state,
+                };
+                return (voter.Node, new NodeReport("", [report]));
+            }
+        );
+
+        Assert.Equal(
+            areAsked,
+            new RecoveryPlan(_catalog.Snapshot, new([], "shop"), reports.ToDictionary()).Doubtful.Any()
+        );
+    }
+
     [Fact]
     public void A_change_of_voters_needs_both_majorities()
     {

@@ -33,7 +33,7 @@ internal sealed class RecoveryPlan(
     public IEnumerable<string> LiveNodes => reports.Keys;
 
     /// <summary>
-    /// The ranges that have lost a voter, or whose row may be outdated. Only their logs can tell more.
+    /// The ranges that may have lost voters, or whose row may be outdated. Only their logs can tell more.
     /// </summary>
     public IEnumerable<RangeDescriptor> Doubtful =>
         snapshot
@@ -45,10 +45,8 @@ internal sealed class RecoveryPlan(
                 && (
                     snapshot.FindMove(range.Id) is not null
                     || snapshot.Catalog.SkippedFrom is not null
-                    // Before it is opened, a replica does not report that it has lost its vote with the journal.
-                    // A recovering one outside the row must not hide that.
-                    || _replicas[range.Id]
-                        .All(each => each.Report.State is ReplicaState.Idle or ReplicaState.Recovering)
+                    // Before it is opened, a replica does not report that its files are damaged or its vote is lost.
+                    || range.Replicas.Count(voter => IsIdle(range.Id, voter)) * 2 >= range.Replicas.Length
                     || !range.Replicas.All(voter => Has(range.Id, voter))
                 )
             )
@@ -227,6 +225,9 @@ internal sealed class RecoveryPlan(
         !reports.ContainsKey(node)
         && !request.LostNodes.Contains(node)
         && snapshot.FindNode(node) is { State: not NodeState.Removed };
+
+    private bool IsIdle(RangeId range, ReplicaDescriptor replica) =>
+        _replicas[range].Any(each => each.Report.Replica == replica.Id && each.Report.State == ReplicaState.Idle);
 
     private bool Has(RangeId range, ReplicaDescriptor replica) =>
         _replicas[range]
