@@ -39,18 +39,20 @@ public sealed class RecoveryPlanTests
         Assert.Single(Find("eu4 eu5", On("eu1"), On("eu2"), On("eu3") with { CanVote = false }));
 
     [Theory]
-    [InlineData(2, false)]
-    [InlineData(3, true)]
-    [InlineData(5, true)]
-    public void The_logs_are_asked_unless_a_majority_of_the_voters_is_open(int idle, bool areAsked)
+    [InlineData(5, 2, false)]
+    [InlineData(5, 3, true)]
+    [InlineData(4, 2, true)]
+    public void The_logs_are_asked_unless_a_majority_of_the_voters_is_open(int voters, int idle, bool areAsked)
     {
-        var reports = Range.Replicas.Select(
+        _catalog.Create(new() { Name = "bank", ReplicationFactor = voters });
+        var range = _catalog.Snapshot.FindKeyspace("bank")!.Ranges[0];
+        var reports = range.Replicas.Select(
             (voter, index) =>
             {
                 var state = index < idle ? ReplicaState.Idle : ReplicaState.Member;
                 var report = new ReplicaReport
                 {
-                    Range = Range.Id,
+                    Range = range.Id,
                     Replica = voter.Id,
                     State = state,
                 };
@@ -60,7 +62,7 @@ public sealed class RecoveryPlanTests
 
         Assert.Equal(
             areAsked,
-            new RecoveryPlan(_catalog.Snapshot, new([], "shop"), reports.ToDictionary()).Doubtful.Any()
+            new RecoveryPlan(_catalog.Snapshot, new([], "bank"), reports.ToDictionary()).Doubtful.Any()
         );
     }
 
