@@ -40,7 +40,6 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", TestedCluster.LargeValue); // its sync keeps it busy
         var calls = _cluster.Service<AcceptorCalls>(0);
-        var node = _cluster.Service<IGrainFactory>(0).GetGrain<INodeGrain>(_cluster.Service<NodeOptions>(0).Name);
         Task<AppendAnswer> repeated;
         try
         {
@@ -51,8 +50,11 @@ public sealed class BusyReplicaTests : IAsyncLifetime
                 // Any replica may be busy for a moment.
                 return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted;
             });
+
+            // Not through the grain: its call ends after a second, also if this process only paused.
             await _cluster.UntilAsync(async () =>
-                await node.AppendAsync([HeartbeatOf(busy), HeartbeatOf(idle)]).WaitAsync(Hanging.Limit)
+                await Task.Run(() => calls.AppendAllAsync([HeartbeatOf(busy), HeartbeatOf(idle)]))
+                    .WaitAsync(Hanging.Limit)
                     is [null, { Outcome: AppendOutcome.Accepted }]
             );
 
