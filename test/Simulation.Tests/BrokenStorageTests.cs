@@ -21,7 +21,7 @@ public sealed class BrokenStorageTests
     }
 
     /// <summary>Two of three new replicas of a split meet a file in use.</summary>
-    [Fact]
+    [LongFact]
     public void A_range_serves_only_if_replicas_that_fail_while_they_are_filled_are_opened_again()
     {
         const string Error = nameof(StorageFaults.OverlookFailure);

@@ -8,7 +8,7 @@ namespace GrainDb.Simulation.Tests;
 /// </summary>
 public sealed class BrokenVariantTests
 {
-    [Theory]
+    [LongTheory]
     [InlineData(nameof(ReplicationFaults.NoRecheck), nameof(Scenario.OldVoters), 1)]
     [InlineData(nameof(ReplicationFaults.SingleMajority), nameof(Scenario.HalfChange), 1)]
     [InlineData(nameof(ReplicationFaults.OldEpochCommit), nameof(Scenario.FigureEight), 2)]

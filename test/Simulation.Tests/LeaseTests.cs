@@ -45,7 +45,7 @@ public sealed class LeaseTests
         );
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(20, 12, 36)]
     [InlineData(20, 4, 64)] // every leader dies within the grace, and has counted half of its time at least
     public void Changes_of_the_leader_end_no_lease_early_and_keep_none_alive(int timeToLive, int every, int within)

@@ -42,7 +42,7 @@ public sealed class ChangeFeedTests : IAsyncLifetime
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task A_restarting_reader_gets_every_acknowledged_version_once_while_leaders_move_and_a_node_is_killed()
     {
         await CreateAsync("busy", KeyspacePartitioning.Hash, partitions: 4);

@@ -43,7 +43,7 @@ public sealed class SlowCheckpointTests : IAsyncLifetime
         Assert.False(range.Host(0).FindOpen(range.Id)!.Replica.HasChanges);
     }
 
-    [Fact]
+    [LongFact]
     public async Task ANodeThatStopsWritesItsOwnInstead()
     {
         await WriteUntilOneIsBeingWrittenAsync("default", key => _cluster.PutAsync(0, "default", key, Value));

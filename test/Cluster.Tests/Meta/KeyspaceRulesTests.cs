@@ -43,7 +43,7 @@ public sealed class KeyspaceRulesTests
         Assert.False(KeyspaceRules.SameConfiguration(Keyspace(3), Keyspace(2)));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Replicas_stand_on_nodes_of_their_own_under_ids_of_their_own()
     {
         using var directory = new TestDirectory();

@@ -173,7 +173,7 @@ public sealed class OrderServicesTests(OrderCluster cluster) : IClassFixture<Ord
         Assert.Equal("9.00", await cluster.BalanceAsync(account));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Sixty_four_who_meet_at_one_article_and_one_account_all_get_on()
     {
         const int Clients = 64;

@@ -88,7 +88,7 @@ public sealed class ParticipantProtocolTests(OrderCluster cluster) : IClassFixtu
         Assert.Equal(Stock - (2 * Taken), await cluster.StockAsync(sku));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Calls_that_run_at_once_agree_and_make_at_most_one_effect()
     {
         var sku = cluster.NewName("article");

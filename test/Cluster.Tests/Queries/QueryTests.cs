@@ -26,7 +26,7 @@ public sealed class QueryTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
-    [Fact]
+    [LongFact]
     public async Task An_index_is_created_serves_at_any_node_and_goes_with_its_cursors()
     {
         var scanned = await _shop.QueryAsync("'where':{'path':'$.total','eq':2.0}");

@@ -8,7 +8,7 @@ namespace GrainDb.Cluster.Tests.Ranges;
 public sealed class CollectionIntervalTests
 {
     /// <summary>Only the wall clock moves, so the leader is as young as one that has just taken over.</summary>
-    [Fact]
+    [LongFact]
     public async Task A_young_leader_collects_a_range_that_nobody_has_collected_for_an_hour()
     {
         using var directory = new TestDirectory();

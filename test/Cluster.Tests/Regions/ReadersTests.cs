@@ -22,7 +22,7 @@ public sealed class ReadersTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [LongFact]
     public async Task Readers_serve_their_region_also_after_a_restart_in_a_cut_and_follow_splits_and_rules()
     {
         await using var cluster = await StartAsync(nodes: 1);

@@ -444,7 +444,7 @@ public sealed class SagaTests(SagaNodes nodes) : IClassFixture<SagaNodes>
         Assert.False(_service.HasEffect("late", "one"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Past_the_pivot_it_is_counted_as_overdue_until_it_ends()
     {
         await _client.DefineAsync(

@@ -38,7 +38,7 @@ public sealed class RepeatedRequestTests : IAsyncLifetime
         _directory.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public Task Of_a_write() => AssertOneEffectAsync("a", async node =>
         {
             var write = new KeyWrite("a"u8.ToArray(), WriteKind.Put, "1"u8.ToArray(), "", default, null);

@@ -73,7 +73,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         Assert.Equal(committed, await _client.CommitAsync(1, transaction));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_client_that_is_alone_finds_each_commit_in_the_histories_and_never_conflicts()
     {
         string[] keys = ["a", "k", "x"];
@@ -337,7 +337,7 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
         }
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData("counter", "count")]
     [InlineData("a-count", "x-count")]
     public async Task Increments_that_race_are_all_counted(string first, string second)

@@ -131,7 +131,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
         Assert.Null(await _client.GetAsync(0, "idle"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_write_outside_of_transactions_waits_for_one_that_is_undecided_and_then_counts()
     {
         var gate = _cluster.Service<GatedDecisions>(0);

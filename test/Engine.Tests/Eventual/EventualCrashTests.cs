@@ -43,7 +43,7 @@ public sealed class EventualCrashTests
         public sealed record Repair : Step;
     }
 
-    [Fact]
+    [LongFact]
     public void A_crash_before_every_operation_loses_nothing_acknowledged()
     {
         var operations = RunToEnd().Operations;

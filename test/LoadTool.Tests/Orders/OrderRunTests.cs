@@ -33,7 +33,7 @@ public sealed class OrderRunTests
         );
     }
 
-    [Theory]
+    [LongTheory]
     [InlineData(ShopError.ChargesTwice, "account")]
     [InlineData(ShopError.ShipsWhatIsNotCompleted, "its shipment created")]
     [InlineData(ShopError.KeepsStockOfCompensatedOrders, "article")]

@@ -176,7 +176,7 @@ public sealed class DeliveryTests(Hosts hosts)
         Assert.All(seen, text => Assert.Equal("new", text));
     }
 
-    [Theory, InlineData(Way.Network, true), InlineData(Way.OwnNode, true)]
+    [LongTheory, InlineData(Way.Network, true), InlineData(Way.OwnNode, true)]
     [InlineData(Way.Network, false), InlineData(Way.OwnNode, false)]
     public async Task A_broken_subscriber_delays_nobody_else_is_named_and_loses_nothing(Way way, bool activates)
     {

@@ -240,7 +240,7 @@ public sealed class ScopeTests(ClosedServer server)
     }
 
     /// <summary>The server has 1 MiB for idempotency keys, and each record has the long key that it wrote.</summary>
-    [Fact]
+    [LongFact]
     public async Task Scopes_that_fill_the_room_for_idempotency_keys_are_refused_and_push_no_other_key_out()
     {
         var modest = await server.CreateAsync("writer", "'keyspaces':[{'name':'sorted','prefix':'f/'}]");

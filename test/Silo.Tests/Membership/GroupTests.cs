@@ -27,7 +27,7 @@ public sealed class GroupTests
         await HasValueAsync(a);
     }
 
-    [Fact]
+    [LongFact]
     public async Task All_nodes_move_and_find_each_other_through_one_address()
     {
         await using var members = new Members();
@@ -50,7 +50,7 @@ public sealed class GroupTests
         await HasValueAsync(b);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_replica_that_lost_files_does_not_vote_under_its_old_id()
     {
         await using var members = new Members();
@@ -65,7 +65,7 @@ public sealed class GroupTests
         await Members.AllVoteAsync(a, b, c);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_removed_node_gives_its_vote_to_another()
     {
         await using var members = new Members();

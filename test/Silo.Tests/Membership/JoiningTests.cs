@@ -106,7 +106,7 @@ public sealed class JoiningTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task An_old_certificate_is_renewed_with_a_new_key_and_an_ended_one_needs_a_token()
     {
         await using var members = new Members();

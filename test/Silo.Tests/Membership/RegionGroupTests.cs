@@ -55,7 +55,7 @@ public sealed class RegionGroupTests
         );
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_region_restarts_alone_and_is_found_at_its_new_address_for_links()
     {
         await using var members = new Members();

@@ -11,7 +11,7 @@ public sealed class EmbeddedTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    [Fact]
+    [LongFact]
     public async Task Serves_health_metrics_docs_and_dashboard_and_ends_with_0_on_SIGTERM()
     {
         var cancellation = TestContext.Current.CancellationToken;
