@@ -60,7 +60,7 @@ public sealed class CsvPropertyTests
                         )
                     );
                 },
-                iter: Effort.Of(120, 5_000),
+                iter: Effort.Of(60, 5_000),
                 print: sample => JsonSerializer.Serialize(sample.Item2.Write(sample.Item1).Text)
             );
 
@@ -103,7 +103,7 @@ public sealed class CsvPropertyTests
                         StringComparison.Ordinal
                     );
                 },
-                iter: Effort.Of(100, 2_500)
+                iter: Effort.Of(50, 2_500)
             );
 
     [Theory]

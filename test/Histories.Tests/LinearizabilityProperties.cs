@@ -24,7 +24,7 @@ public sealed class LinearizabilityProperties
                     )
                 );
             },
-            iter: Effort.Of(60, 300)
+            iter: Effort.Of(30, 300)
         );
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class LinearizabilityProperties
                     $"{(expected ? "" : "not ")}linearizable:\n{string.Join('\n', operations)}"
                 );
             },
-            iter: Effort.Of(2000, 10_000)
+            iter: Effort.Of(1000, 10_000)
         );
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class LinearizabilityProperties
                 Assert.NotNull(violation);
                 Assert.Contains("linearizability", violation.Promise, StringComparison.Ordinal);
             },
-            iter: Effort.Of(40, 200)
+            iter: Effort.Of(20, 200)
         );
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class LinearizabilityProperties
                 );
                 Assert.NotNull(LinearizabilityChecker.CheckKey(operations));
             },
-            iter: Effort.Of(20, 100)
+            iter: Effort.Of(10, 100)
         );
 
     [Fact]

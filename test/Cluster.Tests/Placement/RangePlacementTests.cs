@@ -23,7 +23,7 @@ public sealed class RangePlacementTests
         Assert.Equal(called.Live.Find("n4"), await PlaceAsync(called));
     }
 
-    [LongFact]
+    [Fact]
     public async Task A_request_waits_while_the_called_node_cannot_learn_of_the_move()
     {
         var (caller, called) = (await StartAsync(), await StartAsync());

@@ -20,7 +20,7 @@ public sealed class RangeRouterTests
     /// As in every rolling restart: the request has waited for a leader for a while, and the node that it is sent to at
     /// last has just stopped.
     /// </summary>
-    [LongFact]
+    [Fact]
     public async Task A_leader_s_node_that_has_just_stopped_fails_no_request_however_long_that_has_waited()
     {
         var began = _ranges.Time.GetTimestamp();
@@ -40,7 +40,7 @@ public sealed class RangeRouterTests
         Assert.Null(answer);
     }
 
-    [LongFact]
+    [Fact]
     public async Task That_every_node_of_a_range_is_down_is_told_soon()
     {
         var attempts = 0;

@@ -45,7 +45,7 @@ public sealed class LostJournalTests
         Assert.True((await cluster.GetAsync(2, "default", "k")).Found);
     }
 
-    [LongFact]
+    [Fact]
     public async Task An_only_node_goes_on_with_its_older_keys_after_the_operator_agrees()
     {
         using var directory = new TestDirectory();

@@ -162,7 +162,7 @@ public sealed class ForcedPlanTests
         );
     }
 
-    [LongFact]
+    [Fact]
     public void Both_parts_of_a_split_begin_from_the_old_reader_which_stays_for_them()
     {
         var reader = Split(isDivided: true);

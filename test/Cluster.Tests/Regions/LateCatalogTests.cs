@@ -18,7 +18,7 @@ public sealed class LateCatalogTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [LongFact]
+    [Fact]
     public async Task Requests_wait_until_the_replica_s_node_knows_its_keyspace()
     {
         await using var cluster = await GrainDbCluster.StartStallFreeAsync(

@@ -8,7 +8,7 @@ namespace GrainDb.Cluster.Tests.Replication;
 
 public sealed class ScrubTests
 {
-    [LongFact]
+    [Fact]
     public async Task A_damaged_run_that_nobody_reads_is_found_and_repaired()
     {
         using var directory = new TestDirectory();

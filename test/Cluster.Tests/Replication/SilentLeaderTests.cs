@@ -20,9 +20,11 @@ public sealed class SilentLeaderTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
+    [LongFact]
+    public Task The_successor_of_a_killed_leader_answers_every_kind_of_request() =>
+        Requests_of_every_kind_are_answered_by_the_successor_and_take_effect_once(isKilled: true);
+
+    [Theory, InlineData(false)]
     public async Task Requests_of_every_kind_are_answered_by_the_successor_and_take_effect_once(bool isKilled)
     {
         await _nodes.StartAsync(nodes: 4);

@@ -81,7 +81,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
         Assert.Equal(["x=v"], await _client.ScanAsync(0, await _client.BeginAsync(0)));
     }
 
-    [LongFact]
+    [Fact]
     public async Task A_commit_that_is_under_way_is_claimed_by_its_node()
     {
         var gate = Cluster.Service<GatedDecisions>(2);

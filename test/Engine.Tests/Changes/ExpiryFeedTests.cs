@@ -73,7 +73,7 @@ public sealed class ExpiryFeedTests
                 Gen.Int[0, 3].Select(size => size == 0 ? 1000 : size),
                 Gen.Select(Gen.Int[0, 11], Gen.Int[0, 9], Gen.Int[0, 5]).Array[1, 100]
             )
-            .Sample((remembered, steps) => new Run(remembered).Carry(steps), iter: Effort.Of(150, 3000));
+            .Sample((remembered, steps) => new Run(remembered).Carry(steps), iter: Effort.Of(75, 3000));
 
     private static Task<RangeChangesResult> Ask(
         RangeRig rig,

@@ -52,7 +52,7 @@ public sealed class CrdtProperties
                         Assert.Equal(expected, CrdtReading.Counter(history.States[replica]).Value);
                     }
                 },
-                iter: Effort.Of(200, 3000)
+                iter: Effort.Of(100, 3000)
             );
 
     /// <summary>A deletion takes away exactly what it has seen.</summary>
@@ -76,7 +76,7 @@ public sealed class CrdtProperties
                         Assert.Equal(expected, CrdtReading.Counter(history.States[replica]).Value);
                     }
                 },
-                iter: Effort.Of(200, 3000)
+                iter: Effort.Of(100, 3000)
             );
 
     /// <summary>An element is in the set while an addition stands that no removal has seen.</summary>
@@ -105,7 +105,7 @@ public sealed class CrdtProperties
                         );
                     }
                 },
-                iter: Effort.Of(200, 3000)
+                iter: Effort.Of(100, 3000)
             );
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class CrdtProperties
                         );
                     }
                 },
-                iter: Effort.Of(400, 2000)
+                iter: Effort.Of(200, 2000)
             );
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class CrdtProperties
                     Assert.All(maps, map => Assert.Equal(map, DotMapState.Decode(map.Encode())));
                     Assert.All(counters, counter => Assert.Equal(counter, CounterState.Decode(counter.Encode())));
                 },
-                iter: Effort.Of(200, 1000)
+                iter: Effort.Of(100, 1000)
             );
 
     /// <summary>

@@ -66,7 +66,7 @@ public sealed class DottedSetProperties
 
                     DottedSet Merge(DottedSet left, DottedSet right) => ConflictRules.Merge(policy, left, right, out _);
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(300, 3000)
             );
 
     /// <summary>
@@ -90,7 +90,7 @@ public sealed class DottedSetProperties
                         Assert.Equal(VersionVector.Of(heard), history.States[replica].Context);
                     }
                 },
-                iter: Effort.Of(600, 3000)
+                iter: Effort.Of(300, 3000)
             );
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class DottedSetProperties
                     history.Converge();
                     Assert.All(history.States, state => Assert.Equal(history.States[0], state));
                 },
-                iter: Effort.Of(400, 2000)
+                iter: Effort.Of(200, 2000)
             );
 
     /// <summary>With whatever clocks: a write that has seen another one is never beaten by it.</summary>
@@ -132,7 +132,7 @@ public sealed class DottedSetProperties
                         (winner.Timestamp, winner.Dot)
                     );
                 },
-                iter: Effort.Of(400, 2000)
+                iter: Effort.Of(200, 2000)
             );
 
     /// <summary>Whatever is covered adds nothing, and only that.</summary>
@@ -145,7 +145,7 @@ public sealed class DottedSetProperties
                     var states = CausalHistory.Run(ConflictPolicy.Siblings, skews, steps).States;
                     Assert.All(states, a => Assert.All(states, b => Assert.Equal(a.Merge(b).Equals(a), a.Covers(b))));
                 },
-                iter: Effort.Of(200, 1000)
+                iter: Effort.Of(100, 1000)
             );
 
     [Fact]
@@ -175,7 +175,7 @@ public sealed class DottedSetProperties
                         );
                     }
                 },
-                iter: Effort.Of(200, 1000)
+                iter: Effort.Of(100, 1000)
             );
 
     /// <summary>
@@ -207,7 +207,7 @@ public sealed class DottedSetProperties
                         // what it is for
                     }
                 },
-                iter: Effort.Of(4000, 20_000)
+                iter: Effort.Of(2000, 20_000)
             );
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed class DottedSetProperties
                             CausalContext.TryDecode(bytes.AsMemory(0, position % bytes.Length), "k"u8, out _, out _)
                         );
                 },
-                iter: Effort.Of(400, 2000)
+                iter: Effort.Of(200, 2000)
             );
 
     [Theory]

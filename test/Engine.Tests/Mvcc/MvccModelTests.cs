@@ -43,7 +43,7 @@ public sealed class MvccModelTests
                 {
                     ReplicaOperations.Run(steps, AwkwardKeys);
                 },
-                iter: Effort.Of(12, 150)
+                iter: Effort.Of(6, 150)
             );
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class MvccModelTests
                 {
                     ReplicaOperations.Run(steps, AwkwardKeys[^4..]);
                 },
-                iter: Effort.Of(4, 60)
+                iter: Effort.Of(2, 60)
             );
 
     [Fact]

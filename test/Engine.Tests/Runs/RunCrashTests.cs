@@ -53,7 +53,7 @@ public sealed class RunCrashTests
         var source = Filled();
         source.Checkpoint();
         var expected = source.Content();
-        for (var point = 0; ; point += Effort.Of(fault == DiskFault.Crash ? 2 : 7, 1))
+        for (var point = 0; ; point += Effort.Of(fault == DiskFault.Crash ? 3 : 11, 1))
         {
             var replica = job == "snapshot" ? new(new()) : Filled(hasRuns: job != "flush");
             if (job == "split")

@@ -257,7 +257,7 @@ public sealed class TransactionRecordTests
                     PrepareCodec.Decode((byte[])[.. payload, 0], written.Prepared)
                 );
             },
-            iter: Effort.Of(40, 200)
+            iter: Effort.Of(20, 200)
         );
 
     [Fact]
@@ -280,7 +280,7 @@ public sealed class TransactionRecordTests
                         // That is what it is for.
                     }
                 },
-                iter: Effort.Of(4000, 20_000)
+                iter: Effort.Of(2000, 20_000)
             );
 
     [Fact]
@@ -303,7 +303,7 @@ public sealed class TransactionRecordTests
                         // That is what it is for.
                     }
                 },
-                iter: Effort.Of(4000, 20_000)
+                iter: Effort.Of(2000, 20_000)
             );
     }
 

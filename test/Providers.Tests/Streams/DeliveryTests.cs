@@ -176,8 +176,11 @@ public sealed class DeliveryTests(Hosts hosts)
         Assert.All(seen, text => Assert.Equal("new", text));
     }
 
-    [LongTheory, InlineData(Way.Network, true), InlineData(Way.OwnNode, true)]
-    [InlineData(Way.Network, false), InlineData(Way.OwnNode, false)]
+    [LongTheory, InlineData(Way.OwnNode, true), InlineData(Way.Network, false), InlineData(Way.OwnNode, false)]
+    public Task A_subscriber_may_also_be_broken_on_the_own_node_or_in_its_activation(Way way, bool activates) =>
+        A_broken_subscriber_delays_nobody_else_is_named_and_loses_nothing(way, activates);
+
+    [Theory, InlineData(Way.Network, true)]
     public async Task A_broken_subscriber_delays_nobody_else_is_named_and_loses_nothing(Way way, bool activates)
     {
         var (stream, isBroken) = (new TestStream(hosts[way]), true);

@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Tests.Streams;
 /// <summary>Events, and states that Orleans writes by itself, at the limit of a value.</summary>
 public sealed class SizeTests(Hosts hosts)
 {
-    [LongTheory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
     public async Task A_full_stream_refuses_a_subscriber_and_serves_those_that_it_has(Way way)
     {
         var (stream, accepted) = (new TestStream(hosts[way]), new List<string>());
