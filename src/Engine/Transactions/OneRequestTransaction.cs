@@ -255,11 +255,7 @@ public sealed class OneRequestTransaction
     private async Task<TransactResult?> RepeatedAsync(TransactionCoordinator transaction, TimeBudget budget) =>
         _request.Idempotency is null || _request.Writes.Count == 0
             ? null
-            : await transaction.ProbeAsync(
-                _request.Idempotency,
-                _request.Writes.Select(write => (write.Keyspace, write.Write.Key)),
-                budget
-            ) switch
+            : await transaction.ProbeAsync(_request.Idempotency, FinalRefusal.KeysOf(_request), budget) switch
             {
                 { Repeated: { } repeated } => RepeatedAnswers.OfTransaction(repeated, transaction.Id),
                 { Failure: { } failure } => TransactResult.Failed(failure),

@@ -48,7 +48,7 @@ public sealed partial class TransactionCoordinator
 
     /// <summary>
     /// Asks the range that stores the idempotency stamps of these writes whether the same request has already taken
-    /// effect. The question leaves no trace in the range.
+    /// effect. The question is a prepare, which holds the idempotency key until its abort arrives.
     /// </summary>
     internal async Task<PrepareResult> ProbeAsync(
         IdempotencyStamp stamp,
@@ -85,7 +85,14 @@ public sealed partial class TransactionCoordinator
             budget.Left
         );
         if (answer.Repeated is null && answer.Failure is not { Outcome: Outcome.NotApplied })
-            _ = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
+        {
+            var aborting = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
+
+            // FinalRefusal needs the key next. It would take this intent for the earlier attempt, and begin again.
+            if (stamp.FollowsUnanswered && answer.Failure is null)
+                await aborting.OrDefaultAsync(budget.Left, _context.Time, CancellationToken.None);
+        }
+
         return answer.Failure is { Outcome: not Outcome.NotApplied }
             ? PrepareResult.Failed(
                 Failure.NotApplied(
