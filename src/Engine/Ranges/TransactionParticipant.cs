@@ -596,7 +596,9 @@ internal sealed class TransactionParticipant(
 
         if ((State.Prepared.FindStamp(key) ?? _ahead.Prepared.FindStamp(key)) is not { } holder)
             return null;
-        if (!IsSame(holder.Idempotency!))
+
+        // The refusal of the holder's request waits too. Each attempt prepares anew, so another one would not help.
+        if (!IsSame(holder.Idempotency!) && stamp.RequestHash != RefusalCodec.HashOf(holder.Idempotency!.RequestHash))
             return OtherRequest();
         if ((!own.IsNone && holder.Id < own) || leadership.IsOver(timeout))
             return Refused(

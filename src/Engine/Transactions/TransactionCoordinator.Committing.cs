@@ -85,14 +85,7 @@ public sealed partial class TransactionCoordinator
             budget.Left
         );
         if (answer.Repeated is null && answer.Failure is not { Outcome: Outcome.NotApplied })
-        {
-            var aborting = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
-
-            // FinalRefusal needs the key next. It would take this intent for the earlier attempt, and begin again.
-            if (stamp.FollowsUnanswered && answer.Failure is null)
-                await aborting.OrDefaultAsync(budget.Left, _context.Time, CancellationToken.None);
-        }
-
+            _ = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
         return answer.Failure is { Outcome: not Outcome.NotApplied }
             ? PrepareResult.Failed(
                 Failure.NotApplied(

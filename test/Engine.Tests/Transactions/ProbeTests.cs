@@ -30,14 +30,17 @@ public sealed class ProbeTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [Fact]
-    public void A_refusal_is_final_after_one_attempt_although_aborts_are_slower_than_writes()
+    [Theory]
+    [InlineData(1, 100)]
+    [InlineData(3, 100)]
+    [InlineData(1, 60_000)] // the range must end the prepare by itself
+    public void A_refusal_is_final_after_one_attempt_although_aborts_are_slow(int callers, int milliseconds)
     {
         _cluster.Put("ordered", "x", "taken");
         var slow = new ResolutionQueue(
             async (range, resolutions) =>
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(100), _node.Time);
+                await Task.Delay(TimeSpan.FromMilliseconds(milliseconds), _node.Time);
                 return await _node.Reach.ResolveAsync(range, resolutions);
             },
             _node.Host.Calls.Scheduler.Schedule,
@@ -51,9 +54,16 @@ public sealed class ProbeTests : IDisposable
             context.Budget(Timeout)
         );
 
-        var result = _cluster.Run(_node, () => refusal.TransactAsync(AttemptAsync, CancellationToken.None).AsTask());
+        var results = _cluster.Run(_node, () =>
+            Task.WhenAll(
+                Enumerable
+                    .Range(0, callers)
+                    .Select(_ => refusal.TransactAsync(AttemptAsync, CancellationToken.None).AsTask())
+            )
+        );
 
-        Assert.Equal((false, true, 1), (result.Committed, result.IsFinal, attempts));
+        Assert.All(results, result => Assert.Equal((false, true), (result.Committed, result.IsFinal)));
+        Assert.Equal(callers, attempts);
 
         ValueTask<TransactResult> AttemptAsync()
         {
