@@ -1,6 +1,5 @@
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
