@@ -78,8 +78,6 @@ internal sealed class TransactionLoad : IAsyncDisposable
     /// <summary>The kinds of answers that were given.</summary>
     public IEnumerable<string> Answers => _answers.Keys;
 
-    public int TimesSaid(string answer) => _answers.GetValueOrDefault(answer);
-
     /// <summary>Creates the keyspaces, and gives every account its money.</summary>
     public async Task PrepareAsync(string? configuration = null)
     {

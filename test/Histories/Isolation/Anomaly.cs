@@ -95,8 +95,5 @@ public sealed record Anomaly(AnomalyKind Kind, bool IsRealTime, string Explanati
             }
         ) + (IsRealTime ? "-realtime" : "");
 
-    /// <summary>As a broken promise among others.</summary>
-    public Violation ToViolation() => new(Name, Explanation);
-
     public override string ToString() => new StringBuilder(Name).Append(": ").Append(Explanation).ToString();
 }
