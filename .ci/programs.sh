@@ -71,9 +71,9 @@ restart_database() { # program: starts it on the address and the data of the las
     await database 'graindb ready ' 3
 }
 
-await_page() { # name url pattern: waits until the program serves a page with the pattern
+await_page() { # name url pattern options-of-curl...: waits until the program serves a page with the pattern
     local until=$((SECONDS + hanging_seconds))
-    until curl -fsS --max-time 30 "$2" >"$scratch/page.log" 2>&1 && grep -q -- "$3" "$scratch/page.log"; do
+    until curl -fsS --max-time 30 "${@:4}" "$2" >"$scratch/page.log" 2>&1 && grep -q -- "$3" "$scratch/page.log"; do
         kill -0 "${pids[$1]}" 2>/dev/null || fail "$1 ended before it served $2"
         [ "$SECONDS" -lt "$until" ] || fail "$2 did not have '$3' within $hanging_seconds s"
         sleep 0.5

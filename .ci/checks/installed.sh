@@ -191,3 +191,29 @@ sed -e '1i using GrainDb.Server;' -e "s/UseGrainDbProviders(.*)/$own/" ../door/P
 dotnet build --no-restore -warnaserror
 visit 1
 visit 2
+
+echo "--- GrainDb.Backups.S3, after $SECONDS s"
+# shellcheck source=.ci/s3-store.sh
+. "$root/.ci/s3-store.sh"
+start_store
+mkdir "$scratch/shop" && cd "$scratch/shop"
+blocks GrainDb.Server bash 'text ~ /^dotnet/' | sed '/package GrainDb.Server/{p;s/Server/Backups.S3/}' | bash -eu
+take_port
+{ # The example of GrainDb.Server, with this README's node. It saves more often, and does not end.
+    blocks GrainDb.Backups.S3 csharp 1 | grep '^using'
+    echo 'using Microsoft.Extensions.Configuration;'
+    blocks GrainDb.Server csharp 'text ~ /^using/' | sed '/^builder.UseOrleans/,$d'
+    echo "builder.UseOrleans(silo => { silo.UseLocalhostClustering($port, gatewayPort: 0);"
+    blocks GrainDb.Backups.S3 csharp 1 | sed '/^using/d; s/FromMinutes(5)/FromSeconds(10)/'
+    echo '});'
+    blocks GrainDb.Server csharp 'text ~ /^using/' | sed -n 's/StopAsync/WaitForShutdownAsync/; /^using var host/,$p'
+} >Program.cs
+dotnet build --no-restore -warnaserror
+start shop bin/Debug/net10.0/shop GrainDb:Node=a GrainDb:DataDirectory=data GrainDb:Bootstrap:0=a
+await shop '7 left'
+# A backup's name has the time at which it began.
+await_store "?list-type=2&start-after=shop%2Fauto-$(date -u -d '1 second' +%Y%m%dT%H%M%S)" '<Key>shop/auto-'
+crash shop
+GrainDb__Backups=s3://bucket/shop start_database graindb
+graindb restore latest --endpoint "$database"
+expect "the silo's key, restored from the bucket" 7 "$(graindb get stock/apple --endpoint "$database")"
