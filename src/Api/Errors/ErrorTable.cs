@@ -140,8 +140,8 @@ internal static class ErrorTable
             "backup_conflict",
             409,
             "The backup or restore cannot begin",
-            "The name is taken, another job runs, "
-                + "or this node has no directory for backups. The detail says which."
+            "The name is taken, another job runs, no single backup is the latest, "
+                + "or this node has no directory or bucket for backups. The detail says which."
         ),
         NotApplied(
             ErrorCode.BackupDamaged,
