@@ -1,3 +1,4 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
@@ -53,11 +54,14 @@ internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, I
         _requests++;
         try
         {
-            return answer = await (
-                routes.LeadToLeaders
-                    ? routes.CallAsync(id, saga => ask(saga, budget.Left), budget, cancellationToken)
-                    : ask(routes.Here(id), timeout)
-            );
+            if (!routes.LeadToLeaders)
+            {
+                answer = await ask(routes.Here(id), timeout);
+                if (!HasMovedToLeader(answer))
+                    return answer;
+            }
+
+            return answer = await routes.CallAsync(id, saga => ask(saga, budget.Left), budget, cancellationToken);
         }
         finally
         {
@@ -71,4 +75,10 @@ internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, I
                 DeactivateOnIdle();
         }
     }
+
+    /// <summary>If the upgrade ends during a call, an activation that is not at the leader refuses it.</summary>
+    private bool HasMovedToLeader(SagaAnswer answer) =>
+        routes.LeadToLeaders
+        && answer.Failure is { } failure
+        && RequestRules.IsWorthAnother(failure, waitsForLeader: false);
 }
