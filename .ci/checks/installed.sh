@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # installed.sh DIRECTORY: uses the packages there as a new user does. Commands and code come from the READMEs inside
-# the packages; only the server's address and the path for ARTIFACTS differ.
+# the packages. Addresses and the path for ARTIFACTS differ, and a fragment gets another README's program around it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ARTIFACTS=$(cd "$1" && pwd)
@@ -201,7 +201,6 @@ blocks GrainDb.Server bash 'text ~ /^dotnet/' | sed '/package GrainDb.Server/{p;
 take_port
 { # The example of GrainDb.Server, with this README's node. It saves more often, and does not end.
     blocks GrainDb.Backups.S3 csharp 1 | grep '^using'
-    echo 'using Microsoft.Extensions.Configuration;'
     blocks GrainDb.Server csharp 'text ~ /^using/' | sed '/^builder.UseOrleans/,$d'
     echo "builder.UseOrleans(silo => { silo.UseLocalhostClustering($port, gatewayPort: 0);"
     blocks GrainDb.Backups.S3 csharp 1 | sed '/^using/d; s/FromMinutes(5)/FromSeconds(10)/'
