@@ -1,6 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Sagas;
