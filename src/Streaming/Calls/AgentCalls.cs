@@ -29,6 +29,8 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
 
     public void AddProvider(string name) => _providers[name] = true;
 
+    public bool HasProvider(string name) => _providers.ContainsKey(name);
+
     /// <summary>Only an agent calls this, when it takes a queue.</summary>
     public void AddCallingAgent() =>
         _agents[services.GetRequiredService<IGrainContextAccessor>().GrainContext.GrainId] = true;
@@ -44,8 +46,8 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
                 offers
             ),
             (Producer, "AddSubscriber")
-                when context.Request.GetArgument(1) is QualifiedStreamId stream
-                    && _providers.ContainsKey(stream.ProviderName) => TellAgentAsync(context),
+                when context.Request.GetArgument(1) is QualifiedStreamId stream && HasProvider(stream.ProviderName) =>
+                TellAgentAsync(context),
             _ => context.Invoke(),
         };
 

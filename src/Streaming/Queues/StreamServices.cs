@@ -69,6 +69,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
         if (!services.Any(service => service.ServiceType == typeof(AgentCalls)))
         {
             services.AddMetrics().AddSingleton<QueueMetrics>().AddSingleton<AgentCalls>();
+            services.AddSingleton<IIncomingGrainCallFilter, RendezvousCalls>();
             services.Insert(
                 0,
                 ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(host => host.GetRequiredService<AgentCalls>())

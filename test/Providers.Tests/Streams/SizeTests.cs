@@ -1,4 +1,3 @@
-using GrainDb.Providers.Rows;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
@@ -35,12 +34,7 @@ public sealed class SizeTests(Hosts hosts)
         await stream.PublishAsync("second");
         await stream.AssertHeardAsync(next, "second");
 
-        async Task<int> SizeAsync()
-        {
-            var states = new RowTable(hosts.NewTable(way).Database, "orleans-state", $"{way}", () => default);
-            var rows = await states.ListAsync($"{way}/pubsubrendezvous/events%2Fnotes%2F{stream.Key}/", Token);
-            return Assert.Single(rows).Value.Bytes.Length;
-        }
+        async Task<int> SizeAsync() => (await stream.SubscriptionsAsync()).Value.Bytes.Length;
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]

@@ -1,3 +1,6 @@
+using GrainDb.Providers.Rows;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Streams;
 using Xunit;
 
@@ -11,6 +14,14 @@ internal sealed class TestStream(IServiceProvider silo, string provider = "event
     public Handlers Handlers { get; } = silo.GetRequiredService<Handlers>();
 
     public IAsyncStream<object> Events => TestStreams.Of(silo, provider, Key);
+
+    public RowTable States =>
+        new(
+            TestStreams.RowsOf(silo, provider).Table.Database,
+            "orleans-state",
+            silo.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId,
+            () => default
+        );
 
     public static string[] Numbers(int count) => [.. Enumerable.Range(1, count).Select(number => $"{number}")];
 
@@ -37,6 +48,10 @@ internal sealed class TestStream(IServiceProvider silo, string provider = "event
 
     public async Task AssertHeardAsync(string subscriber, params string[] events) =>
         Assert.Equal(events, await silo.GetRequiredService<Heard>().TakeAsync(subscriber, events.Length));
+
+    /// <summary>The row of <see cref="States"/> in which Orleans keeps the stream's subscriptions.</summary>
+    public async Task<Row> SubscriptionsAsync() =>
+        Assert.Single(await States.ListAsync($"{States.Root}pubsubrendezvous/{provider}%2Fnotes%2F{Key}/", Token));
 
     public Task DrainedAsync() => TestStreams.DrainedAsync(silo, provider, Key);
 }
