@@ -115,6 +115,8 @@ public sealed class Hosts : IAsyncLifetime
                         .AddTestStreams("skipping", connection, agent =>
                             agent.MaxEventDeliveryTime = TimeSpan.FromMilliseconds(200)
                         )
+                        .AddMemoryGrainStorage("forgetful")
+                        .AddTestStreams("forgetful", connection)
                         .AddMemoryStreams("memory")
                         .AddLogStorageBasedLogConsistencyProvider()
                         .AddStateStorageBasedLogConsistencyProvider()

@@ -27,9 +27,9 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
     /// <summary>Resolved late: Orleans makes its filters before the services that need grain references.</summary>
     private DeepCopier Copier => field ??= services.GetRequiredService<DeepCopier>();
 
-    public void AddProvider(string name) => _providers[name] = true;
+    public IEnumerable<string> Providers => _providers.Keys;
 
-    public bool HasProvider(string name) => _providers.ContainsKey(name);
+    public void AddProvider(string name) => _providers[name] = true;
 
     /// <summary>Only an agent calls this, when it takes a queue.</summary>
     public void AddCallingAgent() =>
@@ -46,8 +46,8 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
                 offers
             ),
             (Producer, "AddSubscriber")
-                when context.Request.GetArgument(1) is QualifiedStreamId stream && HasProvider(stream.ProviderName) =>
-                TellAgentAsync(context),
+                when context.Request.GetArgument(1) is QualifiedStreamId stream
+                    && _providers.ContainsKey(stream.ProviderName) => TellAgentAsync(context),
             _ => context.Invoke(),
         };
 
@@ -109,8 +109,10 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
                 await context.Invoke();
                 return;
             }
-            catch (OrleansMessageRejectionException exception) when (IsOnActiveSilo(context.TargetId))
+            catch (OrleansMessageRejectionException exception)
             {
+                if (!await MayLiveAsync(context.TargetId))
+                    throw;
                 if (notices == MostNotices)
                     throw new OrleansException($"The agent {context.TargetId} cannot be reached.", exception);
                 await Task.Delay(NoticePause);
@@ -118,8 +120,14 @@ internal sealed class AgentCalls(IServiceProvider services) : IOutgoingGrainCall
         }
     }
 
-    private bool IsOnActiveSilo(GrainId agent) =>
-        SystemTargetGrainId.TryParse(agent, out var target)
-        && services.GetRequiredService<ISiloStatusOracle>().GetApproximateSiloStatus(target.GetSiloAddress())
-            == SiloStatus.Active;
+    /// <summary>A silo that was declared dead hears of no new silo, and cannot judge others.</summary>
+    private async Task<bool> MayLiveAsync(GrainId agent)
+    {
+        if (!SystemTargetGrainId.TryParse(agent, out var target))
+            return false;
+        var (silo, oracle) = (target.GetSiloAddress(), services.GetRequiredService<ISiloStatusOracle>());
+        if (oracle.GetApproximateSiloStatus(silo) is SiloStatus.None or SiloStatus.Joining)
+            await services.GetRequiredService<IClusterMembershipService>().Refresh();
+        return oracle.GetApproximateSiloStatus(silo) == SiloStatus.Active || oracle.CurrentStatus == SiloStatus.Dead;
+    }
 }

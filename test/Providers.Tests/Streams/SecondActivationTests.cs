@@ -30,8 +30,7 @@ public sealed class SecondActivationTests(Hosts hosts)
         var subscription = GuidId.GetGuidId(await SubscribeElsewhereAsync(stream, NewName()));
         var stored = await stream.SubscriptionsAsync();
         var id = new QualifiedStreamId("events", stream.Events.StreamId);
-        var pubSub = (IStreamPubSub)
-            ActivatorUtilities.CreateInstance(hosts[way], OrleansType("GrainBasedPubSubRuntime"));
+        var pubSub = PubSub(way);
 
         await (
             isFaulted
@@ -53,6 +52,29 @@ public sealed class SecondActivationTests(Hosts hosts)
                 .Method.GetGenericMethodDefinition()
                 .MakeGenericMethod(OrleansType("PubSubGrainState"))
                 .Invoke(this, null)!;
+
+    [Fact]
+    public async Task Subscriptions_outlive_their_loss_in_a_memory_storage()
+    {
+        var stream = new TestStream(hosts[Way.Network], "forgetful");
+        var name = await stream.SubscribeAsync();
+        var storage = hosts[Way.Network].GetRequiredKeyedService<IGrainStorage>("forgetful");
+        var (grain, state) = (
+            GrainId.Create("pubsubrendezvous", $"forgetful/notes/{stream.Key}"),
+            new GrainState<object>()
+        );
+        await storage.ReadStateAsync("PubSubRendezvousGrain", grain, state, Token);
+        Assert.True(state.RecordExists);
+
+        await storage.ClearStateAsync("PubSubRendezvousGrain", grain, state, Token);
+
+        var listed = await PubSub(Way.Network)
+            .GetAllSubscriptions(new("forgetful", stream.Events.StreamId), default, Token);
+        Assert.Equal(stream.Grain(name).GetGrainId(), Assert.Single(listed).GrainId);
+    }
+
+    private IStreamPubSub PubSub(Way way) =>
+        (IStreamPubSub)ActivatorUtilities.CreateInstance(hosts[way], OrleansType("GrainBasedPubSubRuntime"));
 
     private static Type OrleansType(string name) =>
         typeof(IStreamPubSub).Assembly.GetType($"Orleans.Streams.{name}", throwOnError: true)!;
