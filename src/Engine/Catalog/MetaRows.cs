@@ -116,8 +116,11 @@ internal sealed record NodeRow(
     /// </summary>
     public const int FormatOf040 = 9;
 
+    /// <summary>The <see cref="RecordFormat"/> of release 0.5.0.</summary>
+    public const int FormatOf050 = 10;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = FormatOf040;
+    public const int CurrentRecordFormat = FormatOf050;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all

@@ -26,8 +26,8 @@ internal sealed class ReplicaManifest
 {
     private const string FileName = "manifest.json";
 
-    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.3.0 has 3.</summary>
-    private const int Format = 4;
+    /// <summary>Each release raises it, so that earlier releases refuse its directories. 0.4.0 has 4.</summary>
+    private const int Format = 5;
 
     /// <summary>Has no eventual replicas.</summary>
     private const int OldestFormat = 2;
