@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Leading;
 using GrainDb.Membership.Starting;
@@ -353,7 +354,7 @@ internal sealed class Enrolment(
     /// </summary>
     private JoinToken? ReadToken()
     {
-        if (!Path.Exists(options.TokenFile))
+        if (string.IsNullOrEmpty(options.TokenFile) || !PathStatus.Exists(options.TokenFile))
             return null;
         using var reader = new StreamReader(options.TokenFile);
         var text = new char[MaxTokenFileBytes];

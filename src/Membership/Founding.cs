@@ -31,7 +31,7 @@ internal static class Founding
         using var exclusive = DirectoryLock.Acquire(files, data);
         if (IsPrepared(data))
             throw new StartRefusedException($"init {data}: already prepared; start the first node there");
-        if (Directory.EnumerateDirectories(data).FirstOrDefault(node => HasData(node) || HasJoined(node)) is { } used)
+        if (FindNode(data, node => HasData(node) || HasJoined(node)) is { } used)
             throw new StartRefusedException(
                 $"init {data}: {used} belongs to a database; init needs a directory without nodes"
             );
@@ -101,14 +101,14 @@ internal static class Founding
         var former = cluster.Path + ".former";
         using (DirectoryLock.Acquire(cluster.Files, Path.Combine(data, node)))
         {
-            if (!cluster.HasJoined && !Directory.Exists(former))
+            if (!cluster.HasJoined && !PathStatus.IsDirectory(former))
                 return false;
 
             // A crash may have come before the new group had its region, or after the former one had lost its files.
             region ??= RegionOf(new(former)) ?? RegionOf(cluster);
-            if (!Directory.Exists(former))
+            if (!PathStatus.IsDirectory(former))
                 FilesInUse.Repeat(() => Directory.Move(cluster.Path, former));
-            else if (Directory.Exists(cluster.Path))
+            else if (PathStatus.IsDirectory(cluster.Path))
                 FilesInUse.Repeat(() => Directory.Delete(cluster.Path, recursive: true));
         }
 
@@ -119,7 +119,7 @@ internal static class Founding
     }
 
     /// <summary>Whether <see cref="Init"/> has run in a data directory, and no node has started there since.</summary>
-    public static bool IsPrepared(string data) => File.Exists(Path.Combine(data, Prepared));
+    public static bool IsPrepared(string data) => PathStatus.IsFile(Path.Combine(data, Prepared));
 
     /// <summary>
     /// Gives what <see cref="Init"/> prepared to a new node. Of two nodes that try at once, one gets it.
@@ -143,7 +143,11 @@ internal static class Founding
     }
 
     /// <summary>Whether a node has ever run in this directory.</summary>
-    public static bool HasData(string node) => File.Exists(Path.Combine(node, "node.json"));
+    public static bool HasData(string node) => PathStatus.IsFile(Path.Combine(node, "node.json"));
+
+    /// <summary>Searches the directories of a data directory, except those that this user may not enter.</summary>
+    public static string? FindNode(string data, Func<string, bool> matches) =>
+        Directory.EnumerateDirectories(data).FirstOrDefault(node => PathStatus.UnlessDenied(() => matches(node)));
 
     private static ClusterDirectory ClusterOf(string node) =>
         new(Path.Combine(node, MemberOptions.ClusterDirectoryName));
@@ -176,7 +180,11 @@ internal static class Founding
         void DeleteIf(string name, Func<string, bool> matches)
         {
             var path = Path.Combine(data, name);
-            if (File.Exists(path) && File.ReadAllText(path).Trim() is var text && (text.Length == 0 || matches(text)))
+            if (
+                PathStatus.IsFile(path)
+                && File.ReadAllText(path).Trim() is var text
+                && (text.Length == 0 || matches(text))
+            )
                 FilesInUse.Repeat(() => File.Delete(path));
         }
     }
@@ -188,7 +196,7 @@ internal static class Founding
     {
         foreach (var path in (string[])[Path.Combine(data, TokenFile), Path.Combine(data, AuthorityFile)])
         {
-            if (!File.Exists(path))
+            if (!PathStatus.IsFile(path))
                 continue;
             var aside = SecretFile.AsideOf(path);
             FilesInUse.Repeat(() => File.Move(path, aside));
@@ -199,7 +207,7 @@ internal static class Founding
     private static void RefuseOverwriting(string data)
     {
         var present = Array.FindAll([AdminKeyFile, TokenFile, AuthorityFile], name =>
-            Path.Exists(Path.Combine(data, name))
+            PathStatus.Exists(Path.Combine(data, name))
         );
         if (present.Length > 0)
             throw new StartRefusedException(

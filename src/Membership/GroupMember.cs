@@ -143,12 +143,13 @@ internal sealed class GroupMember : IAsyncDisposable
     {
         var directory = new ClusterDirectory(options.ClusterDirectory);
         if (
-            !System.IO.Directory.Exists(directory.Path)
+            !PathStatus.IsDirectory(directory.Path)
             && !Founding.IsPrepared(options.DataDirectory)
             && (options.Join.Count == 0 || options.TokenFile is null)
         )
             throw new StartRefusedException(Enrolment.RefusalReason(options, null));
         ReplicaManifest.RefuseNewer(directory.Files, options.NodeDirectory);
+        SecretFile.CreateDirectory(options.DataDirectory);
         directory.Files.CreateDirectory(options.NodeDirectory);
         directory.Create();
         var isNew = !Founding.HasData(options.NodeDirectory);

@@ -84,13 +84,13 @@ internal sealed class GroupReplica(
 
     private ReplicatedValue Open()
     {
-        var damage = Directory.Exists(directory.ReplicaPath) ? "its id is missing" : null;
+        var damage = PathStatus.IsDirectory(directory.ReplicaPath) ? "its id is missing" : null;
         if (directory.Replica is { } known)
         {
             try
             {
                 return
-                    Directory.Exists(directory.ReplicaPath)
+                    PathStatus.IsDirectory(directory.ReplicaPath)
                     && directory.Files.ListFiles(directory.ReplicaPath).Any(name => name != StopSegment.Name)
                     ? Open(known)
                     : throw new WalCorruptionException(directory.ReplicaPath, 0, "its files are missing");
@@ -113,9 +113,9 @@ internal sealed class GroupReplica(
         if (damage is not null)
         {
             var aside = directory.ReplicaPath + ".damaged";
-            if (Directory.Exists(directory.ReplicaPath))
+            if (PathStatus.IsDirectory(directory.ReplicaPath))
             {
-                if (Directory.Exists(aside))
+                if (PathStatus.IsDirectory(aside))
                     FilesInUse.Repeat(() => Directory.Delete(aside, recursive: true));
                 FilesInUse.Repeat(() => Directory.Move(directory.ReplicaPath, aside));
             }

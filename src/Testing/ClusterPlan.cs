@@ -1,3 +1,4 @@
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 
 namespace GrainDb.Testing;
@@ -95,12 +96,12 @@ internal sealed record ClusterPlan
     /// <summary>Fewer nodes would leave their ranges without replicas, and more would not find the database.</summary>
     private static string RequireSameSize(string directory, int nodes)
     {
-        var known = Directory.Exists(directory)
+        var known = PathStatus.IsDirectory(directory)
             ? Directory
                 .GetDirectories(directory)
                 .Count(node =>
                     Path.GetFileName(node).StartsWith("node", StringComparison.Ordinal)
-                    || File.Exists(Path.Combine(node, "node.json"))
+                    || PathStatus.UnlessDenied(() => PathStatus.IsFile(Path.Combine(node, "node.json")))
                 )
             : 0;
         return known == 0 || known == nodes

@@ -25,7 +25,10 @@ internal static class SecretFile
 
     /// <summary>A free name under which a file can be kept, when a new one needs its place.</summary>
     public static string AsideOf(string path) =>
-        Enumerable.Range(1, int.MaxValue).Select(number => $"{path}.old{number}").First(name => !Path.Exists(name));
+        Enumerable
+            .Range(1, int.MaxValue)
+            .Select(number => $"{path}.old{number}")
+            .First(name => !PathStatus.Exists(name));
 
     /// <summary>A directory that exists keeps its permissions.</summary>
     public static void CreateDirectory(string path)

@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
-using GrainDb.Membership.Trust;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -33,7 +32,6 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         using var givenUp = cancellationToken.Register(_stopping.Cancel);
-        SecretFile.CreateDirectory(options.DataDirectory);
         _member = await GroupMember.StartAsync(
             options,
             TimeProvider.System,

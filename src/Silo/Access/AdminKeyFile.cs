@@ -35,7 +35,7 @@ internal sealed class AdminKeyFile(
         var aside = SecretFile.AsideOf(path);
         if (await TryCreateAsync(path, stored => stored.Any(IsAdmin), cancellationToken))
             return $"the first admin key is in {path}"
-                + (Path.Exists(aside) ? $"; the earlier file is now {aside}" : "");
+                + (PathStatus.Exists(aside) ? $"; the earlier file is now {aside}" : "");
         var current = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
         return $"the oldest admin key is '{current.Where(IsAdmin).MinBy(key => key.CreatedAt)?.Name}'";
     }
@@ -43,7 +43,7 @@ internal sealed class AdminKeyFile(
     /// <summary>Creates one more key unless the file exists.</summary>
     /// <returns>What to tell the operator.</returns>
     public async Task<string> AddAsync(string path, CancellationToken cancellationToken) =>
-        !Path.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken)
+        !PathStatus.Exists(path) && await TryCreateAsync(path, _ => false, cancellationToken)
             ? $"a new admin key is in {path}"
             : $"no new admin key was created, because {path} exists";
 
@@ -67,7 +67,9 @@ internal sealed class AdminKeyFile(
         try
         {
             var stored = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
-            var left = File.Exists(pending) ? (await File.ReadAllTextAsync(pending, cancellationToken)).Trim() : null;
+            var left = PathStatus.IsFile(pending)
+                ? (await File.ReadAllTextAsync(pending, cancellationToken)).Trim()
+                : null;
             var key = left is null
                 ? null
                 : stored.FirstOrDefault(each => IsAdmin(each) && ApiKeySecret.Matches(each, left));
@@ -80,7 +82,7 @@ internal sealed class AdminKeyFile(
             }
 
             await ApiKeysApi.RecordCreationAsync(audit, path, key);
-            if (File.Exists(path))
+            if (PathStatus.IsFile(path))
                 FilesInUse.Repeat(() => File.Move(path, SecretFile.AsideOf(path)));
             FilesInUse.Repeat(() => File.Move(pending, path));
             return true;

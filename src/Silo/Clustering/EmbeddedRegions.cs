@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
+using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 
@@ -35,13 +36,7 @@ internal sealed record EmbeddedRegions(IReadOnlyList<string> Regions, int Nodes,
                     $"{data} holds a database with regions; "
                         + $"start it with {Settings.Regions.Option} {string.Join(',', known.Regions)}"
                 );
-        if (
-            known is null
-            && (
-                EmbeddedSize.Exists(data)
-                || Directory.EnumerateDirectories(data).Any(node => File.Exists(Path.Combine(node, "node.json")))
-            )
-        )
+        if (known is null && (EmbeddedSize.Exists(data) || Founding.FindNode(data, Founding.HasData) is not null))
             throw new StartRefusedException(
                 $"{given}: {data} holds a database that was made without {Settings.Regions.Option}; "
                     + $"name another directory with {Settings.Data.Option}"
@@ -99,7 +94,7 @@ internal sealed record EmbeddedRegions(IReadOnlyList<string> Regions, int Nodes,
 
     private static EmbeddedRegions? Load(string path)
     {
-        if (!File.Exists(path))
+        if (!PathStatus.IsFile(path))
             return null;
         try
         {

@@ -104,7 +104,9 @@ public sealed record EmbeddedSize(int Nodes)
             .Range(1, known.Nodes)
             .Where(number => removed.Contains($"node{number}", StringComparer.Ordinal))
             .ToList();
-        foreach (var path in numbers.Select(number => Path.Combine(directory, $"node{number}")).Where(Directory.Exists))
+        foreach (
+            var path in numbers.Select(number => Path.Combine(directory, $"node{number}")).Where(PathStatus.IsDirectory)
+        )
             FilesInUse.Repeat(() => Directory.Delete(path, recursive: true));
         var nodes = known.Nodes - numbers.Count(number => number > known.Wanted);
         return Save(
@@ -119,12 +121,12 @@ public sealed record EmbeddedSize(int Nodes)
         );
     }
 
-    internal static bool Exists(string directory) => File.Exists(PathIn(directory));
+    internal static bool Exists(string directory) => PathStatus.IsFile(PathIn(directory));
 
     private static EmbeddedSize? Load(string directory)
     {
         var path = PathIn(directory);
-        if (!File.Exists(path))
+        if (!PathStatus.IsFile(path))
             return null;
         try
         {

@@ -24,7 +24,7 @@ public sealed class MembershipTableFile(string path)
 
     public string Path { get; } = path;
 
-    public bool Exists => File.Exists(Path);
+    public bool Exists => PathStatus.IsFile(Path);
 
     /// <exception cref="MembershipTableDamagedException">The file is missing or damaged.</exception>
     public MembershipTableContent Read()

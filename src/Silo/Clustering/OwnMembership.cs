@@ -1,3 +1,4 @@
+using GrainDb.Engine.Wal;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
@@ -46,7 +47,7 @@ internal static class OwnMembership
         var nodes = options is SingleNodeOptions single
             ? [single.NodeDirectory]
             : Directory.GetDirectories(options.DataDirectory);
-        if (Array.Find(nodes, Founding.HasJoined) is { } joined)
+        if (Array.Find(nodes, node => PathStatus.UnlessDenied(() => Founding.HasJoined(node))) is { } joined)
             throw new StartRefusedException(
                 $"node {Path.GetFileName(joined)} in {options.DataDirectory} uses the cluster's own membership; "
                     + $"{remedy}"

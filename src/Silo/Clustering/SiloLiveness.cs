@@ -42,12 +42,12 @@ public sealed class SiloLiveness(string directory)
     public bool IsRunning(SiloAddress silo) => FileLock.IsHeld(PathOf(silo));
 
     public bool IsAnyRunning() =>
-        Directory.Exists(_directory) && Directory.EnumerateFiles(_directory, "*" + Suffix).Any(FileLock.IsHeld);
+        PathStatus.IsDirectory(_directory) && Directory.EnumerateFiles(_directory, "*" + Suffix).Any(FileLock.IsHeld);
 
     /// <summary>Deletes the files of silos that have ended. The caller has the table's lock.</summary>
     public void Sweep()
     {
-        if (!Directory.Exists(_directory))
+        if (!PathStatus.IsDirectory(_directory))
             return;
         foreach (
             var path in Directory

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
 
@@ -19,7 +20,7 @@ public static class ConfigurationSources
         AddFile(builder, "appsettings.json", Path.GetFullPath("appsettings.json"), optional: true, errors);
         if (invocation.ConfigFile is { } file)
         {
-            if (!File.Exists(file))
+            if (file.Length == 0 || !PathStatus.IsFile(file))
                 throw new StartRefusedException($"--config {file}: no such file");
             AddFile(builder, $"--config {file}", Path.GetFullPath(file), optional: false, errors);
         }
@@ -35,7 +36,7 @@ public static class ConfigurationSources
         TextWriter? errors
     )
     {
-        if (optional && !File.Exists(path))
+        if (optional && !PathStatus.UnlessDenied(() => PathStatus.IsFile(path)))
             return;
         try
         {

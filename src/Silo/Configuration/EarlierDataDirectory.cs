@@ -1,3 +1,6 @@
+using GrainDb.Engine.Wal;
+using GrainDb.Membership;
+
 namespace GrainDb.Silo.Configuration;
 
 /// <summary>
@@ -20,7 +23,7 @@ public static class EarlierDataDirectory
         var earlier = Path.Combine(workingDirectory, Earlier);
         if (
             options.DataDirectory != Path.Combine(workingDirectory, Chosen)
-            || Directory.Exists(options.DataDirectory)
+            || PathStatus.UnlessDenied(() => PathStatus.IsDirectory(options.DataDirectory))
             || !HoldsDatabase(earlier)
         )
             return options;
@@ -31,8 +34,7 @@ public static class EarlierDataDirectory
         return options with { Values = options.Values.With(Settings.Data, earlier, isGiven: false) };
     }
 
-    /// <summary>Every node has a <c>node.json</c> in the directory of its name.</summary>
     private static bool HoldsDatabase(string directory) =>
-        Directory.Exists(directory)
-        && Directory.EnumerateDirectories(directory).Any(node => File.Exists(Path.Combine(node, "node.json")));
+        PathStatus.UnlessDenied(() => PathStatus.IsDirectory(directory))
+        && Founding.FindNode(directory, Founding.HasData) is not null;
 }

@@ -368,7 +368,7 @@ public sealed class Server : IAsyncDisposable
         if (_options is SingleNodeOptions single)
             DataDirectories.RequirePermissions(single.Name, single.NodeDirectory);
         OwnMembership.RequireSameMembership(_options);
-        if (_options.NewAdminKey is { } keyFile && !Path.Exists(keyFile))
+        if (_options.NewAdminKey is { } keyFile && !PathStatus.UnlessDenied(() => PathStatus.Exists(keyFile)))
             DataDirectories.RequireUsable(
                 Settings.NewAdminKey.Option!,
                 Path.GetDirectoryName(keyFile) ?? keyFile,
@@ -394,7 +394,7 @@ public sealed class Server : IAsyncDisposable
                     };
                 var membership = NodePlan.EmbeddedMembershipDirectory(embedded);
                 // No node uses it, because this process has the lock.
-                if (Directory.Exists(membership))
+                if (PathStatus.IsDirectory(membership))
                     FilesInUse.Repeat(() => Directory.Delete(membership, recursive: true));
                 break;
             case SingleNodeOptions node:

@@ -179,6 +179,46 @@ public sealed class NativeFileSystemTests : IDisposable
     }
 
     [Fact]
+    public void A_path_is_a_file_or_a_directory_or_neither()
+    {
+        DurableDirectory.Create(_files, _directory);
+        _files.Create(Path.Combine(_directory, "file")).Dispose();
+
+        Assert.Equal((true, false), Find("file"));
+        Assert.Equal((false, true), Find(""));
+        Assert.All(["none", "none/below", "file/below"], name => Assert.Equal((false, false), Find(name)));
+
+        (bool, bool) Find(string name) =>
+            (_files.FileExists($"{_directory}/{name}"), _files.DirectoryExists($"{_directory}/{name}"));
+    }
+
+    [Fact]
+    public void A_path_that_cannot_be_looked_up_does_not_count_as_missing()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "links need a privilege");
+        DurableDirectory.Create(_files, _directory);
+        var loop = File.CreateSymbolicLink(Path.Combine(_directory, "loop"), "loop").FullName;
+        var link = File.CreateSymbolicLink(Path.Combine(_directory, "link"), "volume").FullName;
+
+        Assert.Throws<WalIOException>(() => _files.FileExists(Path.Combine(loop, "a")));
+        Assert.Throws<WalIOException>(() => _files.DirectoryExists(Path.Combine(loop, "a")));
+        Assert.Throws<WalIOException>(() => _files.DirectoryExists(link));
+        _files.CreateDirectory(Path.Combine(_directory, "volume"));
+        Assert.True(_files.DirectoryExists(link));
+    }
+
+    [Fact]
+    public void A_directory_that_is_away_is_not_created_by_the_way_and_is_not_empty()
+    {
+        var inner = Path.Combine(_directory, "a");
+
+        Assert.Throws<WalIOException>(() => _files.CreateDirectory(inner));
+        Assert.Throws<WalIOException>(() => _files.ListFiles(_directory));
+        Assert.Throws<WalIOException>(() => _files.OpenRead(inner));
+        Assert.Throws<WalIOException>(() => _files.Delete(inner));
+    }
+
+    [Fact]
     public void A_second_user_of_a_data_directory_gets_a_clear_error()
     {
         using (DirectoryLock.Acquire(_files, _directory))

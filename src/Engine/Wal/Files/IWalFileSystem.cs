@@ -11,7 +11,7 @@ namespace GrainDb.Engine.Wal;
 /// </remarks>
 public interface IWalFileSystem
 {
-    /// <summary>Whether the directory exists.</summary>
+    /// <summary>Whether the directory exists. Throws for every error but "no such file".</summary>
     bool DirectoryExists(string path);
 
     /// <summary>
@@ -32,7 +32,7 @@ public interface IWalFileSystem
     /// <summary>Makes created, renamed and deleted names in this directory durable.</summary>
     void SyncDirectory(string path);
 
-    /// <summary>Whether the file exists.</summary>
+    /// <summary>Whether the file exists. Throws for every error but "no such file".</summary>
     bool FileExists(string path);
 
     /// <summary>Creates an empty file. An existing file is truncated.</summary>

@@ -48,6 +48,31 @@ internal static partial class NativeCalls
         }
     }
 
+    /// <summary>.NET would create missing parents too, in the place of those that are away.</summary>
+    public static void CreateDirectory(string path)
+    {
+        const int windowsPathNotFound = 3;
+        if (PathStatus.IsDirectory(path))
+            return;
+        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (OperatingSystem.IsWindows())
+        {
+            if (Path.GetDirectoryName(full) is { } parent && !PathStatus.IsDirectory(parent))
+                throw NativeErrors.FromErrno("mkdir", path, windowsPathNotFound);
+            NativeErrors.Run("mkdir", path, Directory.CreateDirectory);
+            return;
+        }
+
+        try
+        {
+            Check("mkdir", path, () => MkDir(full, (int)(NativeFile.OwnerOnly | UnixFileMode.UserExecute)));
+        }
+        catch (WalIOException) when (PathStatus.IsDirectory(path))
+        {
+            // Another thread or process was first.
+        }
+    }
+
     public static void SyncDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -63,7 +88,7 @@ internal static partial class NativeCalls
 
     public static void Rename(string from, string to)
     {
-        if (OperatingSystem.IsWindows() && Directory.Exists(from))
+        if (OperatingSystem.IsWindows() && PathStatus.IsDirectory(from))
             NativeErrors.Run("rename", from, f => Directory.Move(f, to));
         else if (OperatingSystem.IsWindows())
             NativeErrors.Run("rename", from, f => File.Move(f, to, overwrite: true));
@@ -228,6 +253,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "faccessat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int FAccessAt(int directory, string path, int mode, int flags);
+
+    [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int MkDir(string path, int mode);
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int RenameUnix(string from, string to);

@@ -61,7 +61,11 @@ internal static class NativeErrors
             code &= 0xFFFF;
         return IsFull(code) ? new DiskFullException(path, exception.Message)
             : Descriptors.IsLack(code) ? Descriptors.Lack(operation, path, code)
-            : new WalIOException(operation, path, code, exception.Message) { IsInUse = FilesInUse.IsCause(exception) };
+            : new WalIOException(operation, path, code, exception.Message)
+            {
+                IsInUse = FilesInUse.IsCause(exception),
+                IsDenied = exception is UnauthorizedAccessException,
+            };
     }
 
     public static IOException FromErrno(string operation, string path, int errno)

@@ -31,16 +31,10 @@ public sealed class NativeFileSystem : IWalFileSystem
     public static bool IsDenied(string path, UnixFileMode use) => NativeCalls.IsDenied(path, use);
 
     /// <inheritdoc/>
-    public bool DirectoryExists(string path) => Directory.Exists(path);
+    public bool DirectoryExists(string path) => PathStatus.IsDirectory(path);
 
     /// <inheritdoc/>
-    public void CreateDirectory(string path) => NativeErrors.Run("mkdir", path, static p =>
-        {
-            if (OperatingSystem.IsWindows())
-                Directory.CreateDirectory(p);
-            else
-                Directory.CreateDirectory(p, NativeFile.OwnerOnly | UnixFileMode.UserExecute);
-        });
+    public void CreateDirectory(string path) => NativeCalls.CreateDirectory(path);
 
     /// <inheritdoc/>
     public void DeleteDirectory(string path) =>
@@ -57,7 +51,7 @@ public sealed class NativeFileSystem : IWalFileSystem
     public void SyncDirectory(string path) => NativeCalls.SyncDirectory(path);
 
     /// <inheritdoc/>
-    public bool FileExists(string path) => File.Exists(path);
+    public bool FileExists(string path) => PathStatus.IsFile(path);
 
     /// <inheritdoc/>
     public IWalFile Create(string path) => NativeFile.Open(path, FileMode.Create, FileAccess.ReadWrite);

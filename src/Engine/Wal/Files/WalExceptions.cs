@@ -27,6 +27,9 @@ public sealed class WalIOException : IOException
     /// <summary>Whether the system refused the call because of an open file. Then nothing has changed.</summary>
     internal bool IsInUse { get; init; }
 
+    /// <summary>Whether .NET has reported a lack of permission.</summary>
+    internal bool IsDenied { get; init; }
+
     /// <summary>Whether a failure comes from a call on a file, and so proves no damage.</summary>
     internal static bool IsCause(Exception? exception) =>
         exception is IOException || (exception is WalBrokenException && IsCause(exception.InnerException));

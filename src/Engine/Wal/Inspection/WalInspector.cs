@@ -94,6 +94,7 @@ public static class WalInspector
             ? [directory]
             : [.. fs.ListDirectories(directory).Select(name => Path.Combine(directory, name)).Where(IsNode)];
 
-        bool IsNode(string path) => fs.DirectoryExists(Path.Combine(path, RangesDirectory));
+        bool IsNode(string path) =>
+            PathStatus.UnlessDenied(() => fs.DirectoryExists(Path.Combine(path, RangesDirectory)));
     }
 }
