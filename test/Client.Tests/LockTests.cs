@@ -80,11 +80,11 @@ public sealed class LockTests(ClusterFixture fixture)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_renewal_of_a_lock_notices_a_put_and_a_delete_of_its_key(bool isOlderNode)
+    public async Task The_renewal_of_a_lock_notices_a_put_and_a_delete_of_its_key(bool isUnread)
     {
-        var wire = new Wire { RefusesLockKeys = isOlderNode };
+        var wire = new Wire { HidesLockKeys = isUnread };
         using var transport = Connect(wire);
-        var (calls, key) = (new HttpLeaseCalls(transport), new Key($"renewed/{isOlderNode} &+ä"));
+        var (calls, key) = (new HttpLeaseCalls(transport), new Key($"renewed/{isUnread} &+ä"));
         var id = await calls.GrantAsync(Ttl, new("default", key.Bytes), Ending);
         var token = LockHandle.TokenOf(await _keys.WithLease(id).PutAsync(key, "me", cancellationToken: Ending));
 
@@ -97,7 +97,7 @@ public sealed class LockTests(ClusterFixture fixture)
         Assert.Equal(Renewal.Ended, await RenewAsync());
 
         // A read would take from the rate of the API key.
-        Assert.Equal(isOlderNode, wire.Answered.Contains("GET kv", StringComparer.Ordinal));
+        Assert.Equal(isUnread, wire.Answered.Contains("GET kv", StringComparer.Ordinal));
 
         Task<Renewal> RenewAsync() => calls.TryRenewLockAsync(id, new("default", key.Bytes), token, Ttl, Ending);
     }
@@ -435,8 +435,8 @@ public sealed class LockTests(ClusterFixture fixture)
 
         public Func<string, HttpResponseMessage, HttpResponseMessage> Change { get; init; } = (_, answer) => answer;
 
-        /// <summary>Whether it refuses a grant or a renewal with a key, as a node of 0.3.0 does.</summary>
-        public bool RefusesLockKeys { get; init; }
+        /// <summary>Whether a renewal tells nothing of the lock's key, as when the node cannot read it.</summary>
+        public bool HidesLockKeys { get; init; }
 
         /// <summary>Without the attempts that a busy cluster asked to repeat.</summary>
         public ConcurrentQueue<string> Answered { get; } = new();
@@ -450,19 +450,8 @@ public sealed class LockTests(ClusterFixture fixture)
         )
         {
             var name = $"{request.Method} {request.RequestUri!.AbsolutePath.Split('/')[2]}";
-            if (RefusesLockKeys && name == "POST leases")
-            {
-                var body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(cancellationToken);
-                if ((request.RequestUri.Query + body).Contains("keyspace", StringComparison.Ordinal))
-                    return new(HttpStatusCode.BadRequest)
-                    {
-                        Content = new StringContent(
-                            """{"code":"invalid_request","outcome":"notApplied"}""",
-                            Encoding.UTF8,
-                            "application/problem+json"
-                        ),
-                    };
-            }
+            if (HidesLockKeys && name == "POST leases")
+                request.RequestUri = new(request.RequestUri.GetLeftPart(UriPartial.Path));
 
             var answer = await base.SendAsync(request, cancellationToken);
             if (answer.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)

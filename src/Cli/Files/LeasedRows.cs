@@ -1,4 +1,3 @@
-using System.Net;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using GrainDb.Cli.Data;
@@ -83,9 +82,6 @@ internal sealed class LeasedRows(Connection connection, string keyspace)
         try
         {
             var answer = await connection.SendAsync(Call.Harmless(HttpMethod.Get, ListPath), limit.Token);
-            // A node of 0.3.0 has no list, and its reads show no leases either.
-            if (answer.Status == HttpStatusCode.NotFound)
-                return [];
             var page = JsonElement.Parse(answer.Require().Body.Span);
             var leases = page.Items("leases");
             var isWhole =

@@ -11,7 +11,6 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
     public const string LeaseEnded = "lease_ended";
 
     private const string CursorCompacted = "cursor_compacted";
-    private const string InvalidRequest = "invalid_request";
     private const string KeyspaceNotFound = "keyspace_not_found";
     private const string Route = "/v1/leases";
     private const string RenewOperation = "renew lease";
@@ -43,19 +42,16 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
 
     public static Call End(string id) => Call.WriteAgain(HttpMethod.Delete, PathOf(id)).Named("end lease");
 
-    /// <remarks>A node of 0.3.0 refuses the key. The lease is then at home in that node's region.</remarks>
     public async Task<string> GrantAsync(TimeSpan ttl, LockKey? key, CancellationToken cancellationToken)
     {
         var answer = await transport.SendAsync(Grant(ttl, key), cancellationToken);
-        if (key is not null && answer.Failure?.Code == InvalidRequest)
-            answer = await transport.SendAsync(Grant(ttl, key: null), cancellationToken);
         return answer.Read(LeaseJson.Default.LeaseDocument).Id;
     }
 
     public async Task<Renewal> TryRenewAsync(string id, TimeSpan limit, CancellationToken cancellationToken) =>
         RenewalOf(await TryAsync(Renew(id), limit, cancellationToken));
 
-    /// <remarks>A node of 0.3.0 refuses the key. The client then renews without it, and reads the key itself.</remarks>
+    /// <remarks>If the node could not read the key, the client tries that itself.</remarks>
     public async Task<Renewal> TryRenewLockAsync(
         string id,
         LockKey key,
@@ -66,8 +62,6 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
     {
         var version = LockHandle.VersionOf(token);
         var answer = await TryAsync(RenewLock(id, key, version), limit, cancellationToken);
-        if (answer.Failure?.Code == InvalidRequest)
-            answer = await TryAsync(Renew(id), limit, cancellationToken);
         if (answer.Failure is not null)
             return RenewalOf(answer);
         var isHeld = answer.Read(LeaseJson.Default.LeaseDocument).Held

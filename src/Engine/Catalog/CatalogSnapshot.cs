@@ -130,9 +130,6 @@ internal sealed class CatalogSnapshot
     /// <summary>The format in the row <see cref="ClusterFormat"/>; zero without that row.</summary>
     public int UsedFormat { get; }
 
-    /// <summary>Whether no node before 0.4.0 is a member, or can become one.</summary>
-    public bool HasOnlyNewNodes => UsedFormat >= NodeRow.FormatOf040;
-
     /// <summary>API keys by id.</summary>
     public FrozenDictionary<string, ApiKey> ApiKeys { get; }
 

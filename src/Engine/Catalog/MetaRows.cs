@@ -108,9 +108,6 @@ internal sealed record NodeRow(
     string? Http
 )
 {
-    /// <summary>The <see cref="RecordFormat"/> of release 0.3.0.</summary>
-    public const int FormatOf030 = 8;
-
     /// <summary>
     /// The <see cref="RecordFormat"/> of release 0.4.0. <c>docs/formats/range-records.md</c> lists what it added.
     /// </summary>

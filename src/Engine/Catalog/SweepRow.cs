@@ -48,10 +48,8 @@ internal sealed record SweepRow(string Id, string[] Keyspaces, bool HasOldLeader
 
     /// <summary>The keyspaces in which a version can name a lease.</summary>
     private static IEnumerable<KeyspaceDescriptor> OfLeasedKeys(CatalogSnapshot snapshot) =>
-        snapshot.AllNodesKnow(NodeRow.FormatOf040)
-            ? snapshot
-                .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
-                .Select(row => row.Keyspace)
-                .Where(keyspace => keyspace is { Family: KeyspaceFamily.Strong, IsSystem: false })
-            : [];
+        snapshot
+            .KeyspaceRows.Where(row => row.State == KeyspaceState.Active)
+            .Select(row => row.Keyspace)
+            .Where(keyspace => keyspace is { Family: KeyspaceFamily.Strong, IsSystem: false });
 }

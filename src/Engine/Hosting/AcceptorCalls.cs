@@ -26,9 +26,6 @@ internal sealed class AcceptorCalls(
     /// </summary>
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The same for appends.</summary>
-    private static readonly TimeSpan SharedTimeout = TimeSpan.FromMilliseconds(50);
-
     public static readonly AppendAnswer Unable = new() { Outcome = AppendOutcome.Unable };
     private static readonly AppendAnswer Busy = Unable with { Detail = "the replica is busy" };
 
@@ -43,16 +40,6 @@ internal sealed class AcceptorCalls(
     /// <summary>The same for one of many appends in a message. It never waits on the caller's thread.</summary>
     public ValueTask<AppendAnswer> QueueAsync(RangeId range, AppendRequest request) =>
         AppendAsync(range, request, mayBlock: false);
-
-    /// <summary>Answers the shared call of a node of 0.3.0.</summary>
-    /// <returns>Null for each replica that is slow, or has failed. The caller then asks it alone.</returns>
-    public async Task<AppendAnswer?[]> AppendAllAsync(RangeHeartbeat[] appends)
-    {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(appends.Length, RangeHeartbeat.MaxPerCall, nameof(appends));
-        var running = Array.ConvertAll(appends, each => QueueAsync(each.Range, each.Append).AsTask());
-        await Task.WhenAll(running).OrDefaultAsync(SharedTimeout, time, CancellationToken.None);
-        return Array.ConvertAll(running, each => each.IsCompletedSuccessfully ? each.Result : null);
-    }
 
     public async Task<PromiseAnswer> PromiseAsync(RangeId range, PromiseRequest request)
     {

@@ -14,15 +14,8 @@ namespace GrainDb.Engine.Leases;
 /// <param name="ranges">The database.</param>
 /// <param name="keyspaceOf">Returns the keyspace of leases for a valid id.</param>
 /// <param name="maxKeys">Most keys of a lease.</param>
-/// <param name="storesDigests">Whether all nodes can read a version that names its lease.</param>
 /// <param name="time">Measures waits.</param>
-public sealed class LeasedWrites(
-    ILeaseRanges ranges,
-    Func<string, string> keyspaceOf,
-    int maxKeys,
-    Func<bool> storesDigests,
-    TimeProvider time
-)
+public sealed class LeasedWrites(ILeaseRanges ranges, Func<string, string> keyspaceOf, int maxKeys, TimeProvider time)
 {
     private readonly LeaseTurns _turns = new(time);
 
@@ -84,7 +77,7 @@ public sealed class LeasedWrites(
     {
         ArgumentNullException.ThrowIfNull(put);
         var write = new TransactWrite(keyspace, put with { Condition = default }, Increment: null) { Lease = id };
-        var digest = DigestToStore(id);
+        var digest = DigestOf(id);
 
         // The answer tells whether the key existed. So a put without a condition tries both, until one holds.
         var kind = put.Condition.Kind switch
@@ -216,11 +209,11 @@ public sealed class LeasedWrites(
             ? write with
             {
                 Lease = null,
-                Write = write.Write with { LeaseDigest = DigestToStore(id) },
+                Write = write.Write with { LeaseDigest = DigestOf(id) },
             }
             : write;
 
-    private string? DigestToStore(string id) => storesDigests() ? LeaseRows.Of(keyspaceOf(id), id).Digest : null;
+    private string DigestOf(string id) => LeaseRows.Of(keyspaceOf(id), id).Digest;
 
     /// <summary>Removes the rows of keys that have left a full lease.</summary>
     /// <returns>Null if the list has changed, so that another attempt is worthwhile; else the refusal.</returns>

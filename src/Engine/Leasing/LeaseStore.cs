@@ -1,9 +1,7 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Planning;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -19,7 +17,6 @@ internal sealed class LeaseStore(
     ILeaseRanges ranges,
     RefusalRanges refusals,
     LeaseHomes homes,
-    CatalogCache catalog,
     MemoryGuard memory,
     CoordinatorContext clients,
     int maxKeys,
@@ -27,13 +24,7 @@ internal sealed class LeaseStore(
 ) : ILeaseStore
 {
     private readonly LeaseOperations _operations = new(ranges);
-    private readonly LeasedWrites _writes = new(
-        ranges,
-        LeaseHomes.KeyspaceOf,
-        maxKeys,
-        () => catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false,
-        time
-    );
+    private readonly LeasedWrites _writes = new(ranges, LeaseHomes.KeyspaceOf, maxKeys, time);
 
     public Task<LeaseResult> GrantAsync(
         TimeSpan timeToLive,

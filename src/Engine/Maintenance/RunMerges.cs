@@ -1,7 +1,5 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
@@ -13,7 +11,6 @@ namespace GrainDb.Engine.Maintenance;
 internal sealed class RunMerges(
     RunStorage runs,
     NodeReplicas replicas,
-    CatalogCache catalog,
     IStorageSettings options,
     IScheduler scheduler,
     TimeProvider time,
@@ -24,13 +21,10 @@ internal sealed class RunMerges(
 
     protected override TimeSpan Period => options.MaintenanceInterval;
 
-    protected override Task RoundAsync(CancellationToken stopping)
-    {
-        runs.MayAmendCheckpoints = catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) ?? false;
-        return runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
+    protected override Task RoundAsync(CancellationToken stopping) =>
+        runs.Owners.Any(owner => owner.Stack is not null || owner.RunFiles!.HasFiles)
             ? scheduler.RunLongAsync(() => Merge(stopping))
             : Task.CompletedTask;
-    }
 
     private void Merge(CancellationToken stopping)
     {

@@ -32,14 +32,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
     /// <exception cref="GrainDbException">The keyspace is missing, or has no queries.</exception>
     public static KeyspaceMap RequireKeyspace(CatalogSnapshot view, string keyspace)
     {
-        // An older leader would ignore the filter, and an older node would drop definitions from the catalog.
-        if (!view.AllNodesKnow(NodeRow.FormatOf040))
-            throw new GrainDbException(
-                Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    "queries and indexes need release 0.4.0 on all nodes; upgrade them"
-                )
-            );
         var map = view.FindActive(keyspace) ?? throw new GrainDbException(KeyRoute.NoKeyspace(keyspace));
         return map.Keyspace.Family == KeyspaceFamily.Strong
             ? map
@@ -84,7 +76,6 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
         if (
             context.Catalog.Current is { } known
             && known.FindActive(request.Keyspace) is not null
-            && known.AllNodesKnow(NodeRow.FormatOf040)
             && PlansIn(known) is var plans
             && (!needsIndex || plans.Exists(plan => plan.Index.FindEntries(known) is not null))
         )

@@ -5,7 +5,7 @@ namespace GrainDb.Engine.Records;
 
 /// <summary>The payload of <see cref="RangeRecordType.GcThreshold"/>.</summary>
 /// <param name="Threshold">The threshold.</param>
-/// <param name="Erases">Whether the replicas remove all garbage from their files. 0.3.0 overlooks it.</param>
+/// <param name="Erases">Whether the replicas remove all garbage from their files.</param>
 internal readonly record struct ThresholdRecord(Timestamp Threshold, bool Erases)
 {
     private const byte ErasesFlag = 1;

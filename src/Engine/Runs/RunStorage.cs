@@ -53,11 +53,6 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
     /// <summary>Whether a replica may get its first run.</summary>
     public bool MayBegin => Use != RunUse.Never;
 
-    /// <summary>
-    /// False while a node may run 0.3.0. With a snapshot whose threshold is ahead, it could collect too early.
-    /// </summary>
-    public bool MayAmendCheckpoints { get; set; } = true;
-
     public long WrittenBytes => Volatile.Read(ref _writtenBytes);
 
     public IReadOnlyList<IRunOwner> Owners => Volatile.Read(ref _owners);

@@ -241,12 +241,8 @@ public sealed partial class RangeReplica : IRunOwner
         }
         catch (DiskFullException)
         {
-            if (Options.Runs!.MayAmendCheckpoints)
-            {
-                RunCheckpoint.Amend(Log, state.Store.Stack!, state.LastThresholdUse);
-                Log.TruncatePrefix(KeptAfter(Log.CheckpointLsn));
-            }
-
+            RunCheckpoint.Amend(Log, state.Store.Stack!, state.LastThresholdUse);
+            Log.TruncatePrefix(KeptAfter(Log.CheckpointLsn));
             throw;
         }
     }

@@ -100,7 +100,7 @@ public sealed record CoordinatorContext
         owner is null ? NewId(began) : WithOwner(NewId(began), owner);
 
     /// <summary>
-    /// The ranges of a keyspace, if all nodes can evaluate a <see cref="TransactPart"/>; otherwise null.
+    /// The ranges of a keyspace, which evaluate each <see cref="TransactPart"/>; null if this node knows none.
     /// </summary>
     internal Func<string, IKeyspaceRoutes?> EvaluatingRoutesOf { get; init; } = static _ => null;
 

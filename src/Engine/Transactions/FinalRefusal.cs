@@ -123,7 +123,7 @@ internal sealed class FinalRefusal(
                         return result;
                     break;
                 case { Outcome: Outcome.NotApplied, Retryable: false }:
-                    // Another request has the key, or the leader is of an earlier release and stores no refusal.
+                    // Another request has the key.
                     return result;
                 case { } failure:
                     return T.Failed(

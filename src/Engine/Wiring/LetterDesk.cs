@@ -13,10 +13,7 @@ namespace GrainDb.Engine.Wiring;
 internal sealed partial class LetterDesk(Node own, INodes nodes, ILogger<LetterDesk> logger) : ILetterDesk
 {
     /// <summary>Orleans drops the calls to a node that stops, and an answer in an envelope is a call.</summary>
-    public bool MayPost(string node) =>
-        own.Control.View.Current is { HasOnlyNewNodes: true }
-        && !own.Replicas.Leaders.IsLeaving
-        && nodes.Health.CanLead(node);
+    public bool MayPost(string node) => !own.Replicas.Leaders.IsLeaving && nodes.Health.CanLead(node);
 
     public bool TryAnswer(RangeId range, object? request, Reply reply) =>
         request switch

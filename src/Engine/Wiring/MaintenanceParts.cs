@@ -44,7 +44,7 @@ internal sealed class MaintenanceParts
             new DiskWatch(node, storage, time, host.Log<DiskWatch>()),
             new DueCheckpoints(replicas.All, view, options, time, host.Log<DueCheckpoints>()),
             new RunFlushes(node, memory, runs, scheduler, time, host.Log<RunFlushes>()),
-            new RunMerges(runs, replicas.All, view, options, scheduler, time, host.Log<RunMerges>()),
+            new RunMerges(runs, replicas.All, options, scheduler, time, host.Log<RunMerges>()),
             new RunScrub(
                 storage,
                 runs,

@@ -27,7 +27,6 @@ internal sealed class ReplicaParts
             Use = host.Storage.RunUse,
             Sizes = host.Bounds.RunSizes,
             Reserve = Storage.Reserve,
-            MayAmendCheckpoints = false, // until the catalog is known
             FoundDamage = damage => NodeStorageLog.DamagedRun(logger, damage.Message),
             Failed = exception => TellRunFailure(logger, exception),
             Blocking = scheduler.Block,

@@ -49,7 +49,7 @@ internal sealed class RequestParts : IDisposable
         Participant = new(SystemTransactions, time, Context.Jitter);
         LeaseRanges = new LeaseRanges(Keys, SystemTransactions, view, router);
         var homes = new LeaseHomes(host.Settings, view, nodes, control.Keyspaces, time);
-        Leases = new(LeaseRanges, Refusals, homes, view, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
+        Leases = new(LeaseRanges, Refusals, homes, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
         LeaseDirectory = new(LeaseRanges, view, time);
         OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
     }
@@ -104,8 +104,7 @@ internal sealed class RequestParts : IDisposable
             Node = host.Settings.Name,
             MaxValueBytes = host.Settings.MaxValueBytes,
             IsLedHere = range => leaders.FindLeader(range) is not null,
-            EvaluatingRoutesOf = keyspace =>
-                view.Current is { HasOnlyNewNodes: true } known ? known.FindActive(keyspace) : null,
+            EvaluatingRoutesOf = keyspace => view.Current?.FindActive(keyspace),
             AnchorRank = Regions.AnchorRank,
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,

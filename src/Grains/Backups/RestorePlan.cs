@@ -217,11 +217,6 @@ internal sealed record RestorePlan(
             { } invalid
         )
             throw new GrainDbException(invalid);
-        if (target.Indexes is not null && !snapshot.AllNodesKnow(NodeRow.FormatOf040))
-            throw BackupFailures.Of(
-                ErrorCode.Unavailable,
-                $"keyspace '{saved.Name}' has indexes, which nodes of 0.3.0 do not know; upgrade all nodes first"
-            );
 
         var region = RegionRules.RegionForNew(snapshot, target.Name, ownRegion);
         if (target.Regions is { } regions)

@@ -243,24 +243,11 @@ internal sealed class RestoreSteps(
         {
             await run.ContinueAsync();
             hasLeasedKeys |= isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
-            if (hasLeasedKeys)
-                RequireDigests(map);
             await transfer.WriteAsync(run, map, block);
         }
 
         if (isStrong)
             await transfer.SealAsync(run, map, floor);
         return hasLeasedKeys;
-    }
-
-    /// <summary>An older node cannot read such a version, and without its digest the key might stay for ever.</summary>
-    private void RequireDigests(KeyspaceMap map)
-    {
-        if (!meta.Current!.AllNodesKnow(NodeRow.FormatOf040))
-            throw BackupFailures.Of(
-                ErrorCode.Unavailable,
-                $"keyspace '{map.Keyspace.Name}' has versions that name their leases, "
-                    + "which nodes of 0.3.0 cannot read; upgrade all nodes first"
-            );
     }
 }

@@ -124,7 +124,7 @@ internal sealed class DueSplits(
             meta.Current is not { } snapshot
             || snapshot.FindRange(leader.Range) is not { } range
             || snapshot.FindActive(range.Keyspace) is null
-            || (SystemNames.HasOwnData(range.Keyspace) && RangeSplits.SagaCuts(snapshot, range) is [])
+            || (SystemNames.HasOwnData(range.Keyspace) && RangeSplits.SagaCuts(range) is [])
         )
             return;
 

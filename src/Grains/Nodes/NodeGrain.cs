@@ -88,13 +88,8 @@ internal sealed class NodeGrain(
     public Task<bool> CoordinatesAsync(TransactionId transaction) =>
         Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
 
-    /// <summary>Only nodes of 0.3.0 ask. They then choose a node for the saga themselves.</summary>
-    public Task<bool> RunsSagaAsync(string id) => Task.FromResult(false);
-
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
         Task.FromResult(calls.Heartbeat(heartbeats));
-
-    public Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => calls.AppendAllAsync(appends);
 
     public Task<HintAnswer> StoreHintAsync(Hint hint) => hints.StoreAsync(hint);
 

@@ -26,7 +26,7 @@ internal sealed partial class OldNodeWatch(
     ILogger<OldNodeWatch> logger
 ) : BackgroundLoop(time, logger)
 {
-    /// <summary>Stands for the format of 0.1.0 and 0.2.0, whose nodes tell none.</summary>
+    /// <summary>Nodes up to 0.3.0 tell no format.</summary>
     private const int BeforeFormats = 0;
 
     /// <summary>How long a round, or the start, waits for the other nodes. A later answer counts too.</summary>
@@ -56,8 +56,8 @@ internal sealed partial class OldNodeWatch(
             {
                 if (await FindTooOldAsync(budget.Left, cancellationToken) is [var old, ..])
                     throw new NodeStartException(
-                        $"node {node.Name}: node {old.Key} runs release 0.2.0 or earlier, which does not work with "
-                            + "this one. Upgrade all nodes to 0.3.0 first, or stop all nodes and then start them "
+                        $"node {node.Name}: node {old.Key} runs release 0.3.0 or earlier, which does not work with "
+                            + "this one. Upgrade all nodes to 0.4.0 first, or stop all nodes and then start them "
                             + "with this release"
                     );
             } while (!HaveAllAnswered && await budget.TryPauseAsync(PauseAtStart, cancellationToken));
@@ -77,7 +77,7 @@ internal sealed partial class OldNodeWatch(
         foreach (var (name, silo) in await FindTooOldAsync(AnswerTimeout, stopping))
         {
             if (live.TryExclude(silo))
-                LogTooOld(Logger, name, _formats[silo] == BeforeFormats ? "0.2.0 or earlier" : "0.3.0");
+                LogTooOld(Logger, name, _formats[silo] == BeforeFormats ? "0.3.0 or earlier" : "0.4.0");
         }
 
         foreach (var gone in _formats.Keys.Except(live.Silos.Values))
@@ -103,15 +103,11 @@ internal sealed partial class OldNodeWatch(
         );
     }
 
-    /// <summary>Release 0.3.0 tells no format either, but it was the first to report its version.</summary>
     private async Task AskAsync(string name, SiloAddress silo)
     {
         try
         {
-            var grain = grains.GetGrain<INodeGrain>(name);
-            var format = (await grain.GetMetaKnowledgeAsync()).RecordFormat;
-            if (format == 0)
-                format = (await grain.ReportAsync()).Version is null ? BeforeFormats : NodeRow.FormatOf030;
+            var format = (await grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync()).RecordFormat;
             if (silo.Equals(live.Find(name))) // otherwise its successor may have answered
                 _formats[silo] = format;
         }

@@ -24,6 +24,6 @@ internal static class GrainTypes
     /// <summary>Keyed by the saga's id.</summary>
     public const string Saga = "graindb-saga";
 
-    /// <summary>Keyed <c>saga@node</c>, see <see cref="SagaPlace"/>. Nodes of 0.3.0 call it by this name.</summary>
+    /// <summary>Keyed <c>saga@node</c>, see <see cref="SagaPlace"/>.</summary>
     public const string SagaActivation = "graindb-saga-stand-in";
 }

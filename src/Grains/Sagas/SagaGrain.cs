@@ -1,4 +1,3 @@
-using GrainDb.Engine.Control;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
@@ -9,8 +8,8 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>
-/// The address of a saga by its id alone, for Orleans clients and for clusters with nodes of 0.3.0. It forwards each
-/// call to a <see cref="SagaActivation"/>. Orleans chooses it over that one because its name matches the interface's.
+/// The address of a saga by its id alone, for Orleans clients. It forwards each call to a <see cref="SagaActivation"/>.
+/// Orleans chooses it over that one because its name matches the interface's.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Saga)]
@@ -37,48 +36,24 @@ internal sealed class SagaGrain(SagaRoutes routes, TimeProvider time) : Grain, I
     public Task<SagaAnswer> ActAsync(SagaCommand command, IdempotencyStamp? idempotency, TimeSpan timeout) =>
         ForwardAsync((saga, left) => saga.ActAsync(command, idempotency, left), timeout, CancellationToken.None);
 
-    public Task WakeAsync() =>
-        routes.LeadToLeaders
-            ? WaitAsync(0, TimeSpan.Zero, CancellationToken.None)
-            : routes.Here(this.GetPrimaryKeyString()).WakeAsync();
+    public Task WakeAsync() => WaitAsync(0, TimeSpan.Zero, CancellationToken.None);
 
-    /// <summary>Beside nodes of 0.3.0 this grain's place is the saga's, so it stays until the saga has ended.</summary>
     private async Task<SagaAnswer> ForwardAsync(
         Func<ISagaGrain, TimeSpan, Task<SagaAnswer>> ask,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
-        var (id, answer) = (this.GetPrimaryKeyString(), default(SagaAnswer));
-        var budget = new TimeBudget(time, timeout);
+        var (id, budget) = (this.GetPrimaryKeyString(), new TimeBudget(time, timeout));
         _requests++;
         try
         {
-            if (!routes.LeadToLeaders)
-            {
-                answer = await ask(routes.Here(id), timeout);
-                if (!HasMovedToLeader(answer))
-                    return answer;
-            }
-
-            return answer = await routes.CallAsync(id, saga => ask(saga, budget.Left), budget, cancellationToken);
+            return await routes.CallAsync(id, saga => ask(saga, budget.Left), budget, cancellationToken);
         }
         finally
         {
-            if (
-                --_requests == 0
-                && (
-                    routes.LeadToLeaders
-                    || answer is { Saga.Summary.HasEnded: true } or { Failure.Code: ErrorCode.SagaNotFound }
-                )
-            )
+            if (--_requests == 0)
                 DeactivateOnIdle();
         }
     }
-
-    /// <summary>If the upgrade ends during a call, an activation that is not at the leader refuses it.</summary>
-    private bool HasMovedToLeader(SagaAnswer answer) =>
-        routes.LeadToLeaders
-        && answer.Failure is { } failure
-        && RequestRules.IsWorthAnother(failure, waitsForLeader: false);
 }

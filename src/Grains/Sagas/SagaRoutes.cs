@@ -28,17 +28,12 @@ internal sealed class SagaRoutes(
     TimeProvider time
 )
 {
-    /// <summary>False beside nodes of 0.3.0, which find a saga through the grain directory.</summary>
-    public bool LeadToLeaders => catalog.Current is { HasOnlyNewNodes: true };
-
-    public ISagaGrain Here(string id) => On(node.Name, id);
-
     /// <summary>For the node that leads the saga's range.</summary>
-    public Task WakeAsync(string id) => (LeadToLeaders ? Here(id) : grains.GetGrain<ISagaGrain>(id)).WakeAsync();
+    public Task WakeAsync(string id) => Here(id).WakeAsync();
 
     /// <summary>The refusal of a saga that must run on another node; otherwise null.</summary>
     public Failure? CheckPlace(string id) =>
-        LeadToLeaders && RangeOf(catalog.Current!, id) is { } range && local.Find(range.Id) is null
+        catalog.Current is { } view && RangeOf(view, id) is { } range && local.Find(range.Id) is null
             ? NotLed.On(range.Id, node.Name, campaign: null)
             : null;
 
@@ -49,17 +44,15 @@ internal sealed class SagaRoutes(
         TimeBudget budget,
         CancellationToken cancellationToken
     ) =>
-        LeadToLeaders
-            ? router
-                .RunAsync(
-                    RequestKind.Step,
-                    view => AttemptAsync(view, id, ask),
-                    budget.Left,
-                    cancellationToken,
-                    view => [RangeOf(view, id)]
-                )
-                .AsTask()
-            : ask(grains.GetGrain<ISagaGrain>(id)).WaitAsync(budget.Left, time, cancellationToken);
+        router
+            .RunAsync(
+                RequestKind.Step,
+                view => AttemptAsync(view, id, ask),
+                budget.Left,
+                cancellationToken,
+                view => [RangeOf(view, id)]
+            )
+            .AsTask();
 
     private ValueTask<SagaAnswer> AttemptAsync(
         CatalogSnapshot view,
@@ -93,6 +86,8 @@ internal sealed class SagaRoutes(
 
     private RangeDescriptor? RangeOf(CatalogSnapshot view, string id) =>
         view.FindActive(homes.KeyspaceOf(id))?.Find([(byte)SagaKeys.BucketOf(id)]);
+
+    private ISagaGrain Here(string id) => On(node.Name, id);
 
     private ISagaGrain On(string name, string id) => grains.GetGrain<ISagaGrain>(new SagaPlace(id, name).ToGrainId());
 }

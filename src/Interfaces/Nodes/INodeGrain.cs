@@ -97,7 +97,7 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("coordinates"), ResponseTimeout("00:00:05")]
     Task<bool> CoordinatesAsync(TransactionId transaction) => throw new NotSupportedException();
 
-    /// <summary>For nodes of 0.3.0, which then use a stand-in. Later releases always answer false.</summary>
+    /// <summary>Only nodes up to 0.3.0 called it. No node serves it any more.</summary>
     [Alias("runs-saga"), ResponseTimeout("00:00:05")]
     Task<bool> RunsSagaAsync(string id) => throw new NotSupportedException();
 
@@ -110,7 +110,7 @@ public interface INodeGrain : IGrainWithStringKey
     [Alias("heartbeat"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats);
 
-    /// <summary>Appends with records, of several leaders. Nodes before 0.3.0 lack it.</summary>
+    /// <summary>Appends with records, of several leaders. Only nodes of 0.3.0 called it, and none serves it.</summary>
     /// <returns>One answer for each, in the same order; null for a replica that has not answered yet.</returns>
     [Alias("append"), ResponseTimeout("00:00:01")]
     Task<AppendAnswer?[]> AppendAsync(RangeHeartbeat[] appends) => throw new NotSupportedException();

@@ -142,36 +142,6 @@ public sealed class LostLeaseTests
         Assert.False(await ExistsAsync(cluster, 1, "default", "missed"));
     }
 
-    [LongFact]
-    public async Task While_a_node_runs_the_last_release_no_version_names_its_lease_not_even_by_a_restore()
-    {
-        using var backups = new TestDirectory();
-        await using var nodes = await BackupCluster.StartAsync(3, backups);
-        var (cluster, id) = (nodes.Cluster, await GrantAsync(nodes.Cluster));
-        await PutAsync(cluster, id, "default", "named");
-        await nodes.BackUpAsync(new BackupRequest("full"));
-        await cluster.StopAsync(1);
-        await cluster
-            .Service<CatalogCache>(0)
-            .UpdateAsync(
-                now =>
-                {
-                    var older = now.FindNode(cluster.Nodes[1].Name)! with { RecordFormat = NodeRow.FormatOf030 };
-                    return [MetaChange.Put(MetaRows.NodeKey(older.Name), older)];
-                },
-                Token
-            );
-        await cluster.Service<CatalogCache>(2).RefreshAsync(Token);
-
-        await PutAsync(cluster, id, "default", "unnamed");
-        var restore = await nodes.BeginAsync(new RestoreRequest("full", Keyspace: "default", As: "copy"));
-
-        Assert.True(await cluster.GetAsync(0, "default", "unnamed") is { Found: true, LeaseDigest: null });
-        Assert.Contains("upgrade all nodes", await nodes.ErrorOfAsync(restore), StringComparison.Ordinal);
-        await EndAsync(cluster, id);
-        Assert.False(await ExistsAsync(cluster, 0, "default", "unnamed"));
-    }
-
     private static KeyWrite PutOf(string key) =>
         new(Encoding.UTF8.GetBytes(key), WriteKind.Put, default, "", default, TimeToLive: null);
 

@@ -83,7 +83,7 @@ public sealed class NodeFormatsTests
         // As releases up to 0.3.0 read the row.
         var row = MetaRows.Encode(new ClusterFormat(NodeRow.FormatOf050));
         var failure = Assert.Throws<JsonException>(() => MetaRows.Decode<NodeRow>(row));
-        Assert.Contains("needs release 0.4.0", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("needs release 0.5.0", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Nodes;
 
-/// <summary>A running node that answers as one of 0.2.0 does: without a format and without a version.</summary>
+/// <summary>A running node that answers as one of 0.3.0 does: without a format.</summary>
 public sealed class OldNodeTests
 {
     private const int Old = 2;
@@ -40,13 +40,13 @@ public sealed class OldNodeTests
         var manifest = Path.Combine(cluster.Service<NodeOptions>(1).DataDirectory, "manifest.json");
         await cluster.StopAsync(1);
         var ofLastRelease = File.ReadAllText(manifest)
-            .Replace("\"format\":4", "\"format\":3", StringComparison.Ordinal);
+            .Replace("\"format\":5", "\"format\":4", StringComparison.Ordinal);
         File.WriteAllText(manifest, ofLastRelease);
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
 
-        Assert.Contains($"node {name} runs release 0.2.0 or earlier", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("0.3.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"node {name} runs release 0.3.0 or earlier", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("0.4.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
     }
 
@@ -57,12 +57,8 @@ public sealed class OldNodeTests
         public async Task Invoke(IIncomingGrainCallContext context)
         {
             await context.Invoke();
-            if (context.TargetId.Key.ToString() != Node)
-                return;
-            if (context.Result is MetaKnowledge knowledge)
+            if (context.TargetId.Key.ToString() == Node && context.Result is MetaKnowledge knowledge)
                 context.Result = knowledge with { RecordFormat = 0 };
-            else if (context.Result is NodeReport report)
-                context.Result = report with { Version = null };
         }
     }
 }

@@ -40,6 +40,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         using var disk = _cluster.HangFiles(0, busy.Id);
         var writing = _cluster.PutAsync(0, busy.Keyspace, "k", TestedCluster.LargeValue); // its sync keeps it busy
         var calls = _cluster.Service<AcceptorCalls>(0);
+        Task<AppendAnswer> queued;
         Task<AppendAnswer> repeated;
         try
         {
@@ -51,12 +52,13 @@ public sealed class BusyReplicaTests : IAsyncLifetime
                 return answers[0].Outcome == AppendOutcome.Unable && answers[1].Outcome == AppendOutcome.Accepted;
             });
 
-            // Not through the grain: its call ends after a second, also if this process only paused.
-            await _cluster.UntilAsync(async () =>
-                await Task.Run(() => calls.AppendAllAsync([HeartbeatOf(busy), HeartbeatOf(idle)]))
-                    .WaitAsync(Hanging.Limit)
-                    is [null, { Outcome: AppendOutcome.Accepted }]
-            );
+            // As the appends of one envelope.
+            queued = calls.QueueAsync(busy.Id, HeartbeatOf(busy).Append).AsTask();
+            var beside = await calls
+                .QueueAsync(idle.Id, HeartbeatOf(idle).Append)
+                .AsTask()
+                .WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+            Assert.Equal((AppendOutcome.Accepted, false), (beside.Outcome, queued.IsCompleted));
 
             // It waits without blocking its thread.
             repeated = (
@@ -71,6 +73,7 @@ public sealed class BusyReplicaTests : IAsyncLifetime
         }
 
         await writing;
+        Assert.Equal(AppendOutcome.Accepted, (await queued).Outcome);
         Assert.Equal(AppendOutcome.Accepted, (await repeated).Outcome);
         await _cluster.UntilAsync(() =>
             Task.FromResult(calls.Heartbeat([HeartbeatOf(busy)])[0].Outcome == AppendOutcome.Accepted)

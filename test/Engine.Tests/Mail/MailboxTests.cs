@@ -25,7 +25,7 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
     private ulong _lives;
     private bool _losesAnswers;
 
-    private bool _isOld;
+    private bool _isStopping;
 
     public MailboxTests()
     {
@@ -68,9 +68,9 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
     [Theory]
     [InlineData(1, false)]
     [InlineData(5, true)]
-    public void A_lone_request_and_an_older_node_cause_no_envelope(int count, bool isOld)
+    public void A_lone_request_and_a_stopping_node_cause_no_envelope(int count, bool isStopping)
     {
-        _isOld = isOld;
+        _isStopping = isStopping;
 
         Assert.All([.. Ask(count), .. Ask(count)], read => Assert.Empty(ValueOf(read)));
         Assert.Empty(_sent);
@@ -123,7 +123,7 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
             _nodes[node].Receive(envelope);
     }
 
-    bool ILetterDesk.MayPost(string node) => !_isOld;
+    bool ILetterDesk.MayPost(string node) => !_isStopping;
 
     object IEnvelopeCarrier.ProcessOf(string node) => _nodes[node];
 

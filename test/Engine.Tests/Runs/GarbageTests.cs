@@ -149,18 +149,6 @@ public sealed class GarbageTests
     }
 
     [Fact]
-    public void No_checkpoint_gets_runs_that_are_ahead_while_an_older_node_could_get_it()
-    {
-        var replica = DeletedUnderLargeTable();
-        replica.Storage.MayAmendCheckpoints = false;
-        replica.Merge();
-
-        Assert.False(replica.TryCheckpoint());
-
-        Assert.NotEmpty(replica.RunPaths);
-    }
-
-    [Fact]
     public void A_snapshot_ends_the_claim_of_a_flush_that_did_not_fit()
     {
         var (leader, replica) = (New(), New());

@@ -28,7 +28,7 @@ public sealed class UpgradeRefusalTests
         node.Start();
         await node.EndsAsync(Token);
 
-        Assert.Contains("unknown format", node.Log, StringComparison.Ordinal);
+        Assert.Contains("a later release has used", node.Log, StringComparison.Ordinal);
         Assert.Equal(before, FilesOf(node));
         await StartAsync(node, GrainDbProcess.Binary);
     }
@@ -46,8 +46,8 @@ public sealed class UpgradeRefusalTests
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);
         limit.CancelAfter(Hanging.Limit);
         while (
-            !first.Log.Contains("node node2 runs release 0.3.0, which is too old", StringComparison.Ordinal)
-            || !old.Log.Contains("the database needs release 0.4.0 or later", StringComparison.Ordinal)
+            !first.Log.Contains("node node2 runs release 0.4.0, which is too old", StringComparison.Ordinal)
+            || !old.Log.Contains("the database uses record format 10", StringComparison.Ordinal)
         )
             await Task.Delay(50, limit.Token); // between two looks at other processes
 

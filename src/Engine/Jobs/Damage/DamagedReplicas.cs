@@ -141,10 +141,10 @@ internal sealed class DamagedReplicas(
     {
         var snapshot = catalog.Current;
         var range = snapshot?.FindRange(replica.Range) ?? snapshot?.FindSuccession(replica.Range)?.Range;
-        var peers = snapshot?.AllNodesKnow(NodeRow.FormatOf040) == true ? range?.AllReplicas : null;
+        var peers = range?.AllReplicas ?? [];
         return new(
             replica,
-            [.. (peers ?? []).Where(peer => peer.Node != nodes.Self).Select(peer => new GapPeer(peer, Ask(peer.Node)))],
+            [.. peers.Where(peer => peer.Node != nodes.Self).Select(peer => new GapPeer(peer, Ask(peer.Node)))],
             time
         );
 

@@ -133,8 +133,6 @@ internal sealed class RangeDamage(
     private async Task<Planned> PlanAsync(RangeId id, CancellationToken cancellationToken)
     {
         var snapshot = await requests.RefreshAsync(cancellationToken);
-        if (!snapshot.AllNodesKnow(NodeRow.FormatOf040))
-            throw Failed(ErrorCode.Unavailable, "a node runs a release that cannot give keys up; upgrade it first");
         if (
             DamagedReplicas.FindUnfilled(snapshot, id) is { } row
             && await SurveyAsync(row.Successor, new(row.Source.Node, row.First), Lsn.Zero) is null

@@ -118,12 +118,6 @@ internal sealed class RangeRecovery(
                         ? "no range needs a recovery now"
                         : "the ranges or their replicas are not those of this plan. Ask for a new preview"
                 );
-            if (partitions is not [] && !snapshot.AllNodesKnow(NodeRow.FormatOf040))
-                throw Failed(
-                    ErrorCode.Unavailable,
-                    $"partition {partitions[0].Range.Id} of keyspace '{partitions[0].Range.Keyspace}' is eventual, and "
-                        + "can be recovered when all nodes run 0.4.0. Upgrade or remove the others, or name a keyspace"
-                );
 
             var operation = new OperationRow(id, OperationKind.Recovery, Node: null, time.GetUtcNow())
             {

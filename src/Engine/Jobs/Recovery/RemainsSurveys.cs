@@ -91,8 +91,7 @@ internal sealed class RemainsSurveys(INodes nodes, IReplicaStore store, ICatalog
             remains = remains with { Committed = [.. committed.Distinct().Take(FailoverSurveys.MaxParts)] };
             return remains with { Keys = VersionPages.ReadNewest(whole, part).LongCount() };
         }
-        catch (WalCorruptionException damage)
-            when (damage.Gap is not null && catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) == true)
+        catch (WalCorruptionException damage) when (damage.Gap is not null)
         {
             return remains with { IsDamaged = true }; // the operator can give the block up, and keep the rest
         }

@@ -51,7 +51,7 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.Unavailable, $"range {leader.Range} is being split");
         try
         {
-            if (SagaCuts(catalog.Current, leader.Descriptor) is [_, ..] cuts)
+            if (SagaCuts(leader.Descriptor) is [_, ..] cuts)
                 key ??= cuts[cuts.Length / 2];
             key ??= await nodes.Scheduler.RunAsync(leader.FindMiddle)
                 ?? throw Failed(ErrorCode.InvalidRequest, $"range {leader.Range} has fewer than two keys");
@@ -87,10 +87,8 @@ internal sealed class RangeSplits(
     }
 
     /// <summary>Where a range of sagas may be split, so that more nodes run them; none for any other range.</summary>
-    public static byte[][] SagaCuts(CatalogSnapshot? snapshot, RangeDescriptor range) =>
-        snapshot is { HasOnlyNewNodes: true } && SystemKeyspaces.HasSagas(range.Keyspace)
-            ? SagaKeys.CutsInside(range)
-            : [];
+    public static byte[][] SagaCuts(RangeDescriptor range) =>
+        SystemKeyspaces.HasSagas(range.Keyspace) ? SagaKeys.CutsInside(range) : [];
 
     public JobStep? Next(RangeLeader leader)
     {
@@ -135,12 +133,12 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.RangeNotFound, $"there is no range {leader.Range}");
         if (
             SystemNames.HasOwnData(keyspace.Name)
-            && !Array.Exists(SagaCuts(snapshot, range), cut => cut.AsSpan().SequenceEqual(key))
+            && !Array.Exists(SagaCuts(range), cut => cut.AsSpan().SequenceEqual(key))
         )
             throw Failed(
                 ErrorCode.Forbidden,
                 $"range {range.Id} belongs to keyspace '{keyspace.Name}', whose ranges are not split"
-                    + (SystemKeyspaces.HasSagas(keyspace.Name) ? " inside a bucket, nor beside nodes of 0.3.0" : "")
+                    + (SystemKeyspaces.HasSagas(keyspace.Name) ? " inside a bucket" : "")
             );
         if (!range.Contains(key) || key.AsSpan().SequenceEqual(range.Start))
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");

@@ -41,7 +41,6 @@ internal sealed class FailoverSurveys(INodes nodes, IReplicaStore store, ILeader
             if (
                 await LoadAsync(range) is not { } reader
                 || RangeCut.Survey(reader, nodes.Self, isImported) is not { } own
-                || (own.IsDamaged && catalog.Current?.AllNodesKnow(NodeRow.FormatOf040) != true)
             )
                 continue;
             found.Add(own);
