@@ -69,7 +69,9 @@ internal sealed class EventStream : IDisposable
             return !flushing.Result.IsCompleted;
         try
         {
-            return !(await flushing.AsTask().WaitAsync(timeout, _time, cancellationToken)).IsCompleted;
+            var flushed = await flushing.AsTask().WaitAsync(timeout, _time, cancellationToken);
+            await SocketThreadMiddleware.LeaveAsync(); // the socket ends the wait for a slow reader
+            return !flushed.IsCompleted;
         }
         catch (TimeoutException)
         {

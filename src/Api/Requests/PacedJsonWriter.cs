@@ -53,6 +53,7 @@ internal sealed class PacedJsonWriter : IAsyncDisposable
     {
         Json.Flush();
         var sent = await _context.Response.BodyWriter.WriteAsync(_buffer.Written, _context.RequestAborted);
+        await SocketThreadMiddleware.LeaveAsync(); // the socket ends the wait for a slow reader
         _buffer.Clear();
         if (sent.IsCompleted)
             throw new OperationCanceledException(_context.RequestAborted);

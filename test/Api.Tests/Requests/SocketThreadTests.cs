@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.IO.Pipelines;
+using GrainDb.Api.Changes;
 using GrainDb.Api.Requests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -103,6 +105,48 @@ public sealed class SocketThreadTests
         var (bytes, isInPool) = await reading;
         Assert.Equal([1, 2, 3], bytes);
         Assert.True(isInPool);
+    }
+
+    [Fact]
+    public Task A_list_that_waited_for_its_reader_leaves_it() =>
+        AssertLeavesAfterSlowReaderAsync(async context =>
+        {
+            await using var writer = new PacedJsonWriter(context);
+            writer.Json.WriteStringValue("item");
+            await writer.FlushAsync().ConfigureAwait(false);
+            return Thread.CurrentThread.IsThreadPoolThread;
+        });
+
+    [Fact]
+    public Task A_feed_that_waited_for_its_reader_leaves_it() =>
+        AssertLeavesAfterSlowReaderAsync(async context =>
+        {
+            using var events = new EventStream(context, request: null!, TimeProvider.System);
+            context.Response.BodyWriter.Write("event"u8);
+            await events.TryFlushAsync(Hanging.Limit, CancellationToken.None).ConfigureAwait(false);
+            return Thread.CurrentThread.IsThreadPoolThread;
+        });
+
+    private static async Task AssertLeavesAfterSlowReaderAsync(Func<HttpContext, Task<bool>> endsInPool)
+    {
+        var body = new Pipe(
+            new PipeOptions(
+                writerScheduler: PipeScheduler.Inline,
+                pauseWriterThreshold: 1,
+                resumeWriterThreshold: 1,
+                useSynchronizationContext: false
+            )
+        );
+        var context = new DefaultHttpContext();
+        context.Response.Body = body.Writer.AsStream();
+        var writing = endsInPool(context);
+        Assert.False(writing.IsCompleted);
+
+        await OnThreadOfItsOwn(async () =>
+            body.Reader.AdvanceTo((await body.Reader.ReadAsync(CancellationToken.None)).Buffer.End)
+        );
+
+        Assert.True(await writing);
     }
 
     private static async Task<(byte[] Bytes, bool IsInPool)> ReadAsync(HttpContext context)
