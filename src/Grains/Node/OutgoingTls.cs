@@ -5,9 +5,8 @@ namespace GrainDb.Grains.Hosting;
 
 /// <summary>
 /// TLS options for connections to external servers. Servers must send their whole certificate chain except the root, as
-/// RFC 8446 section 4.4.2 requires. Otherwise the runtime would download missing certificates on the thread that does
-/// the handshake. This can be a thread that serves sockets (Silo's <c>SocketThreads</c>), perhaps even the one that the
-/// download needs.
+/// RFC 8446 section 4.4.2 requires. Otherwise the runtime would download missing certificates, and block the thread of
+/// the handshake meanwhile.
 /// </summary>
 public static class OutgoingTls
 {

@@ -68,7 +68,7 @@ internal static class StalledConnections
     /// Orleans does not show its sockets. If a later version renames the field, no silo connects, and every test with
     /// several nodes says so.
     /// </summary>
-    private static Socket SocketOf(ConnectionContext connection) =>
+    public static Socket SocketOf(ConnectionContext connection) =>
         connection.GetType().GetField("_socket", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(connection)
             as Socket
         ?? throw new InvalidOperationException($"{connection.GetType()} has no socket");

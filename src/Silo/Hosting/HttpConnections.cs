@@ -58,6 +58,7 @@ public sealed class HttpConnections(TimeProvider time) : IDisposable
     public void Configure(ListenOptions listen)
     {
         ArgumentNullException.ThrowIfNull(listen);
+        SocketThreads.Configure(listen);
         listen.Use(next => connection => CountAsync(next, connection));
     }
 

@@ -8,6 +8,7 @@ using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Telemetry;
 using Microsoft.AspNetCore.Hosting.Server;
 using OpenTelemetry.Metrics;
+using Orleans.Configuration;
 using Orleans.Dashboard;
 
 namespace GrainDb.Silo.Hosting;
@@ -101,6 +102,7 @@ internal static class NodeHost
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = DrainTime);
         builder.UseOrleans(silo =>
             silo.AddGrainDbClustering(plan)
+                .Configure<SiloConnectionOptions>(SocketThreads.Configure)
                 .AddDashboard(dashboard => dashboard.HideTrace = true)
                 .AddGrainDbNode(plan.Node, StorageFor(options))
         );

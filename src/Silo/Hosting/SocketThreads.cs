@@ -1,5 +1,13 @@
 using System.Globalization;
+using System.Net.Sockets;
+using System.Reflection;
+using GrainDb.Silo.Clustering;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Orleans.Configuration;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -8,14 +16,15 @@ namespace GrainDb.Silo.Hosting;
 /// then handles a whole read of a key in memory, which takes a quarter less processor time where nodes and clients
 /// share processors (docs/adr/0017-threads.md).
 /// <para>
-/// Such a thread must never wait or compute for long, because it serves many sockets. So <c>SocketThreadMiddleware</c>
-/// moves all other requests to the pool. Orleans reads its messages in the pool anyway, and flushes begin there.
+/// Such a thread must never wait or compute for long, because it serves many sockets. Libraries do wait after a read.
+/// So only two kinds of connection complete inline: those of the API, where <c>SocketThreadMiddleware</c> moves all
+/// other requests to the pool, and those of Orleans, which only fills a pipe there.
 /// </para>
 /// </summary>
 internal static class SocketThreads
 {
     /// <summary>
-    /// The runtime's switch for this, for the whole process. An operator turns it off by 0 in the environment.
+    /// An operator turns this off by 0. The runtime must never see 1, because it applies that to all sockets.
     /// </summary>
     public const string Switch = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
@@ -25,31 +34,63 @@ internal static class SocketThreads
     /// </summary>
     public const string Count = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
-    private const string On = "1";
-
-    private static bool AreUsed => OperatingSystem.IsLinux() && Environment.GetEnvironmentVariable(Switch) == On;
-
     /// <summary>
-    /// Sets the defaults. Call this before the process creates a socket, because the runtime reads the settings only
-    /// once.
+    /// The runtime's switch for one socket, which it offers only to reflection. Null if all sockets use the pool, as
+    /// they do in a runtime without it.
     /// </summary>
+    private static readonly Action<Socket, bool>? SetInline =
+        OperatingSystem.IsLinux() && IsOn(Environment.GetEnvironmentVariable(Switch))
+            ? typeof(Socket)
+                .GetMethod("set_PreferInlineCompletions", BindingFlags.Instance | BindingFlags.NonPublic)
+                ?.CreateDelegate<Action<Socket, bool>>()
+            : null;
+
+    /// <summary>Call this before the process creates a socket: the runtime reads its settings only once.</summary>
     public static void Choose()
     {
         if (!OperatingSystem.IsLinux())
             return;
-        foreach (var (name, value) in Missing(Environment.GetEnvironmentVariable, Environment.ProcessorCount))
+        foreach (var (name, value) in Changes(Environment.GetEnvironmentVariable, Environment.ProcessorCount))
             Environment.SetEnvironmentVariable(name, value);
     }
 
-    /// <summary>Returns the defaults of variables that the environment does not have.</summary>
-    internal static IEnumerable<(string Name, string Value)> Missing(Func<string, string?> environment, int processors)
+    /// <summary>Returns the variables to set. A null removes one.</summary>
+    internal static IEnumerable<(string Name, string? Value)> Changes(Func<string, string?> environment, int processors)
     {
-        var chosen = environment(Switch);
-        if (chosen is null)
-            yield return (Switch, On);
-        if ((chosen ?? On) == On && environment(Count) is null)
+        if (!IsOn(environment(Switch)))
+            yield break;
+        yield return (Switch, null);
+        if (environment(Count) is null)
             yield return (Count, Math.Max(1, processors / 2).ToString(CultureInfo.InvariantCulture));
     }
 
-    public static void Configure(SocketTransportOptions transport) => transport.UnsafePreferInlineScheduling = AreUsed;
+    public static void Configure(SocketTransportOptions transport) =>
+        transport.UnsafePreferInlineScheduling = SetInline is not null;
+
+    public static void Configure(ListenOptions listen) =>
+        CompleteInline(listen, connection => connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket);
+
+    public static void Configure(SiloConnectionOptions silo)
+    {
+        silo.ConfigureSiloInboundConnection(Add);
+        silo.ConfigureSiloOutboundConnection(Add);
+        silo.ConfigureGatewayInboundConnection(Add);
+
+        static void Add(IConnectionBuilder builder) => CompleteInline(builder, StalledConnections.SocketOf);
+    }
+
+    private static bool IsOn(string? value) => value is null or "1";
+
+    private static void CompleteInline(IConnectionBuilder builder, Func<ConnectionContext, Socket> socketOf)
+    {
+        if (SetInline is not { } setInline)
+            return;
+        builder.Use(next =>
+            connection =>
+            {
+                setInline(socketOf(connection), true);
+                return next(connection);
+            }
+        );
+    }
 }

@@ -85,6 +85,27 @@ public sealed class HttpConnectionsTests
         Assert.Equal(0, await idle.ReceiveAsync(new byte[1], cancellationToken));
     }
 
+    [Fact]
+    public async Task The_thread_of_its_socket_serves_a_request()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "other systems use the pool");
+        var cancellationToken = TestContext.Current.CancellationToken;
+        using var connections = new HttpConnections(new PatientTime());
+        await using var server = await StartAsync(connections, response =>
+        {
+            response.Headers.Connection = "keep-alive";
+            return response.WriteAsync(Thread.CurrentThread.IsThreadPoolThread ? "pool" : "socket", cancellationToken);
+        });
+        using var client = new HttpClient();
+
+        // A thread of the pool begins the connection, and keeps it until a read has to wait.
+        var thread = "pool";
+        for (var requests = 0; thread == "pool" && requests < 10_000; requests++)
+            thread = await client.GetStringAsync(new Uri(server.Urls.Single()), cancellationToken);
+
+        Assert.Equal("socket", thread);
+    }
+
     private static async Task<WebApplication> StartAsync(HttpConnections connections, Func<HttpResponse, Task> answer)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
