@@ -71,6 +71,8 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public VolatileDisk? VolatileDisk { get; private set; }
 
+    public FaultyDisk? FaultyDisk { get; private set; }
+
     /// <summary>Settings that are no command line options, given to its processes from the next start on.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();
 
@@ -95,6 +97,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     /// <summary>Gives the node, before its first start, a disk whose power can be cut.</summary>
     public void MountVolatileDisk() => VolatileDisk = new(DataRoot);
+
+    /// <summary>Gives the node, before its first start, a disk whose calls can fail.</summary>
+    public void MountFaultyDisk() => FaultyDisk = new(DataRoot);
 
     public void Start()
     {
@@ -151,6 +156,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (IsRunning)
+            Process.Kill();
+        FaultyDisk?.Dispose(); // a killed process does not end while its call hangs there
         if (_process is not null)
             await _process.DisposeAsync();
         Disk?.Dispose();
