@@ -21,6 +21,8 @@ try
             return WalTool.Inspect(directory, Console.Out);
         case Invocation.VerifyWal(var directory):
             return WalTool.Verify(directory, Console.Out);
+        case Invocation.ReplayWal(var directory):
+            return WalTool.Replay(directory, Console.Out);
         case Invocation.Found(var where, var isMigration):
             WarnOfVariables(where);
             FoundingCommands.Run(where, isMigration, Console.Out, TimeProvider.System);

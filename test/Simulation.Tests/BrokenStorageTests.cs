@@ -1,4 +1,5 @@
 using GrainDb.Engine.Storage;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -17,6 +18,23 @@ public sealed class BrokenStorageTests
         SeedSearch.Notices(error, seed, each =>
             Run.One(each, options, Trace.None)
                 .Violations.Any(broken => broken.Contains(property, StringComparison.Ordinal))
+        );
+    }
+
+    [Fact]
+    public void A_volume_that_goes_away_notices_a_spill_that_drops_an_unseen_tail()
+    {
+        const string Error = nameof(JournalFaults.DropUnseenTail);
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), Error);
+        var options = new RunOptions
+        {
+            Transactions = false,
+            Volumes = true,
+            Scenario = Scenario.None,
+        }.Plain();
+        SeedSearch.Notices(Error, knownSeed: 33, seed =>
+            Run.One(seed, options, Trace.None)
+                .Violations.Any(broken => broken.Contains("two records were applied", StringComparison.Ordinal))
         );
     }
 

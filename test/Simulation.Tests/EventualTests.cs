@@ -87,6 +87,8 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualScenario.PowerLoss), Lost, 1)]
     [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.None), Puts, 23)]
     [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualScenario.LostWitness), Lost, 4)]
+    [InlineData(nameof(EventualFaults.KeepActor), nameof(EventualScenario.LostWitness), Lost, 11)]
+    [InlineData(nameof(EventualFaults.TrustShortLog), nameof(EventualScenario.LostWitness), Lost, 11)]
     [InlineData(nameof(EventualFaults.DropHint), nameof(EventualScenario.LostCoordinator), Lost, 1)]
     [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualScenario.Crowd), Dots, 1)]
     [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualScenario.Forgetting), Back, 31)]

@@ -183,6 +183,18 @@ public sealed class SeedTests
     }
 
     [Fact]
+    public void No_seed_whose_volumes_go_away_breaks_a_promise()
+    {
+        var (seeds, violations) = (Effort.Of(4, 100), new List<string>());
+        var options = new RunOptions { Volumes = true, Scenario = Scenario.None };
+        var summary = Seeds.Run(Effort.FirstSeed, seeds, options, keepsGoing: false, result =>
+            violations.AddRange(result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
+        );
+        Assert.True(summary.Failed.Count == 0, string.Join('\n', violations));
+        Progress.Exceeds(seeds * 10, summary.Succeeded, "operations succeeded");
+    }
+
+    [Fact]
     public void No_seed_with_regions_breaks_a_promise()
     {
         var seeds = Effort.Of(1, 40);

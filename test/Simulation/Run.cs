@@ -90,6 +90,8 @@ internal static class Run
                     : profile.Leaders,
             Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
             HasRuns = options.OnDisk ?? (profile.Scenario == Scenario.None && world.NewRandom("runs").Next(3) == 0),
+            HasAbsences =
+                profile.Scenario == Scenario.None && (options.Volumes ?? world.NewRandom("absences").Next(5) == 0),
             IsWindows = options.Windows
                 ?? (profile.Scenario == Scenario.None && world.NewRandom("windows").Next(4) == 0),
         };
@@ -120,6 +122,8 @@ internal static class Run
         var runner = new ScenarioRunner(cluster);
         _ = new Splitter(cluster, troubles);
         _ = new Rebalancer(cluster, troubles);
+        if (profile.HasAbsences)
+            _ = new VolumeTroubles(cluster);
 
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
         if (profile.Scenario == Scenario.None && options.WantsTinyMemory(world.NewRandom("memory")))

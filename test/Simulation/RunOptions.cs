@@ -38,6 +38,9 @@ internal sealed record RunOptions
     /// <summary>Whether disks refuse renames and deletes; null for in some runs that follow no scenario.</summary>
     public bool? Windows { get; init; }
 
+    /// <summary>Whether volumes go away and come back; null for in some runs that follow no scenario.</summary>
+    public bool? Volumes { get; init; }
+
     /// <summary>Whether a director interferes; null for in half of the runs that follow no scenario.</summary>
     public bool? Interference { get; init; }
 
@@ -48,8 +51,8 @@ internal sealed record RunOptions
     public bool? Expiries { get; init; }
 
     /// <summary>
-    /// The same without tiny bounds, tiny memory, data on disk, Windows, histories and expiries, unless they were asked
-    /// for. A director interferes. For a seed that is known to show something else.
+    /// The same without tiny bounds, tiny memory, data on disk, Windows, absent volumes, histories and expiries, unless
+    /// they were asked for. A director interferes. For a seed that is known to show something else.
     /// </summary>
     public RunOptions Plain() =>
         this with
@@ -59,6 +62,7 @@ internal sealed record RunOptions
             Histories = Histories ?? false,
             OnDisk = OnDisk ?? false,
             Windows = Windows ?? false,
+            Volumes = Volumes ?? false,
             Expiries = Expiries ?? false,
             TinyMemory = TinyMemory ?? false,
         };

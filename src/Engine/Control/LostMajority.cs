@@ -33,11 +33,18 @@ internal static class LostMajority
         var otherwise =
             range.Id == RangeId.Meta ? "stop the other nodes, and see `graindb recover --help`"
             : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"
+            : Array.Exists(range.Replicas, HasOlderRecords)
+                ? "`graindb recover` goes on from what these replicas have. "
+                    + "After a damaged or missing journal, the range keeps all but its last writes"
             : "`graindb recover` lets the range begin empty; or restore a backup under another name";
         return $"range {range.Id} of keyspace '{range.Keyspace}' has {left} of its {range.Replicas.Length} voters, "
             + $"and needs {(range.Replicas.Length / 2) + 1}: {string.Join(", ", lost)}. "
             + $"Start those nodes with the data directories that have these replicas. "
             + $"If that is impossible, {otherwise}";
+
+        bool HasOlderRecords(ReplicaDescriptor voter) =>
+            factsOf(voter.Node).Replicas?.GetValueOrDefault(range.Id) is { State: ReplicaState.Recovering } report
+            && report.Replica == voter.Id;
 
         string? Problem(ReplicaDescriptor voter)
         {

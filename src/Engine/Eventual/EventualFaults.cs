@@ -15,6 +15,10 @@ internal static class EventualFaults
         CounterPerKey = new(),
         // A replica that lost its disk begins again as if nothing had been there.
         ForgetLostDisk = new(),
+        // A replica that has lost records with the journal gives their dots again.
+        KeepActor = new(),
+        // Such a replica counts for reads without a repair.
+        TrustShortLog = new(),
         // A hint is acknowledged and not kept.
         DropHint = new(),
         // A put that got no answer is sent to another replica, which mints a dot of its own.

@@ -36,22 +36,11 @@ internal sealed class EventualHost(
     private readonly Lock _largeLoad = new();
 
     /// <summary>The partitions whose replicas could not be opened, because their files are damaged or gone.</summary>
-    public IEnumerable<RangeId> Unreadable =>
-        Slots
-            .Where(slot => slot.Life.IsLost)
-            .Select(slot => slot.Range)
-            .Union(Storage.Replicas.Where(each => each.Value.HasForgotten).Select(each => new RangeId(each.Key)));
+    public IEnumerable<RangeId> Unreadable => Slots.Where(slot => slot.Life.IsLost).Select(slot => slot.Range);
 
     public override ReplicaReport Report(RangeId range, Guid replica)
     {
         var report = base.Report(range, replica);
-        if (report.State == ReplicaState.Idle && Storage.FindReplica(range) is { HasForgotten: true })
-            return report with
-            {
-                State = ReplicaState.Broken,
-                Detail = NodeStorage.LostWithJournal,
-                IsDamagedPartition = true,
-            };
         return FindSlot(range) is { Life.IsLost: true } slot
             ? report with
             {
@@ -114,6 +103,8 @@ internal sealed class EventualHost(
                 ? new(EventualOutcome.Unable, "its node has no memory to load it") { Memory = MemoryLevel.Exhausted }
             : new(EventualOutcome.UnknownReplica, "");
     }
+
+    public override async Task OpenAsync(RangeId range, Guid replica) => await FindAsync(range, replica);
 
     protected override EventualSlot NewSlot(RangeId range) =>
         new(range, node.Name, Time, Opener.NewLife(votes: false, Time, (news, reason) =>

@@ -92,9 +92,13 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     public Task SetAsideAsync(RangeId range, Guid replica) =>
         RemoveAsync(range, () => Storage.TrySetAside(range, replica));
 
-    /// <summary>Has an eventual replica that was lost with the journal opened as it is.</summary>
-    public Task AcceptLossAsync(RangeId range, Guid replica) =>
-        RemoveAsync(range, () => Storage.TryAcceptLoss(range, replica));
+    public bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry) =>
+        FindSlot(range) is { } slot
+            ? slot is { Life.IsRetired: false, Turn.AllLeft.IsCompleted: true }
+                && (slot.Life.AwaitsDisk || slot.Logged is { HasDiskFailed: true })
+            : entry.HasParkedTail;
+
+    public abstract Task OpenAsync(RangeId range, Guid replica);
 
     public Task ForgetRangeAsync(RangeId range)
     {
@@ -153,6 +157,8 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         if (slot.Logged is { IsOutOfMemory: true })
             slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
         slot.NoticeFailure();
+        if (slot.Life.AwaitsFiles && await scheduler.RunAsync(() => MayHaveFiles(slot.Range)))
+            slot.Life.FilesReturned();
         if (!await Storage.Admission || _isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);
@@ -175,6 +181,18 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             await scheduler.RunAsync(() => WriteCheckpoint(slot, pace: null, cancellationToken));
         await slot.CloseAsync(scheduler);
         slot.Life.Closed();
+    }
+
+    private bool MayHaveFiles(RangeId range)
+    {
+        try
+        {
+            return Storage.HasFiles(Storage.DirectoryOf(range));
+        }
+        catch (IOException)
+        {
+            return true;
+        }
     }
 
     /// <summary>An open replica keeps a descriptor, and the last ones are for those that are open.</summary>

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -32,6 +33,12 @@ internal interface IFamilyHost
 
     /// <summary>The range is gone for good: deletes everything of it.</summary>
     Task ForgetRangeAsync(RangeId range);
+
+    /// <summary>Whether a failed or missing disk keeps the replica out of service, and nobody opens it now.</summary>
+    bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry);
+
+    /// <summary>Opens the replica if its life allows that now, as a request for it does.</summary>
+    Task OpenAsync(RangeId range, Guid replica);
 
     /// <summary>What the node has of a replica, without loading anything.</summary>
     ReplicaReport Report(RangeId range, Guid replica);

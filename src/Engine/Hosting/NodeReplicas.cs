@@ -38,6 +38,20 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
             return _measuring is { IsCompleted: false } ? _measuring : _measuring = scheduler.RunAsync(Measure);
     }
 
+    /// <summary>
+    /// Tries to open the replicas that wait for their disk. Idle ones would otherwise stay broken after its return.
+    /// </summary>
+    public void ReopenFailed()
+    {
+        foreach (var (id, entry) in storage.Replicas)
+        {
+            // Nothing waits for an attempt, because one range's disk may hang.
+            var (range, host) = (new RangeId(id), HostOf(entry));
+            if (host.AwaitsDisk(range, entry))
+                host.OpenAsync(range, entry.Id).Abandon();
+        }
+    }
+
     private ReplicaSize[] Measure()
     {
         var open = Open.ToLookup(slot => slot.Range.Value, slot => slot.Logged);

@@ -179,6 +179,9 @@ internal sealed class ReplicaHost(
             slot.Break(acceptor.Replica, reason, mayReopen);
     }
 
+    public override async Task OpenAsync(RangeId range, Guid replica) =>
+        await FindAsync(range, replica, byLeader: false);
+
     protected override ReplicaSlot NewSlot(RangeId range) =>
         new(range, node.Name, Opener.NewLife(votes: true, Time, (news, reason) =>
             {

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.Life;
 /// A replica is opened again when it broke, with its log and its vote: docs/adr/0015-opened-again.md says why that is
 /// safe. If the files of a voter are then found damaged, and a leader asks, its log is put aside, and the leader fills
 /// the replica again. If its promise is lost too, another replica has to take its place. That also holds for an
-/// eventual replica whose files are damaged.
+/// eventual replica whose files are damaged. One whose directory is missing counts as lost until that comes back.
 /// </para>
 /// </summary>
 /// <param name="votes">Whether it votes.</param>
@@ -29,6 +29,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     private volatile string? _problem;
     private volatile Remedy _remedy;
     private volatile bool _hasDiskFailed;
+    private volatile bool _lacksFiles;
     private long? _reopenedAt;
     private long? _rebuiltAt;
 
@@ -67,6 +68,12 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <summary>Whether another replica has to take its place.</summary>
     public bool IsLost => _brokenReason is not null && _remedy == Remedy.Replace;
 
+    /// <summary>Whether it is lost only because the last opening found none of its files.</summary>
+    internal bool AwaitsFiles => IsLost && _lacksFiles;
+
+    /// <summary>Whether its disk has failed or its files were away, so that a later opening may succeed.</summary>
+    internal bool AwaitsDisk => _brokenReason is null ? _unmendedReason is not null : _hasDiskFailed || _lacksFiles;
+
     /// <summary>Whether its range is being deleted: nobody begins to serve it any more.</summary>
     public bool IsRetired { get; private set; }
 
@@ -91,7 +98,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
             return;
         try
         {
-            if (tryPutAside())
+            if (!_lacksFiles && tryPutAside()) // files that have come back since are not the damaged ones
                 _brokenReason = null;
             else
                 _remedy = Remedy.Replace;
@@ -119,6 +126,9 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <summary>The replica gave up its state, and answers nothing until it is opened again.</summary>
     public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
 
+    /// <summary>The files that it <see cref="AwaitsFiles">awaited</see> are there.</summary>
+    internal void FilesReturned() => (_remedy, _reopenedAt) = (Remedy.Reopen, null);
+
     /// <summary>The replica left memory.</summary>
     public void Closed() => _state = LifeState.Idle;
 
@@ -145,7 +155,7 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         try
         {
             open();
-            (_state, _problem, _unmendedReason) = (LifeState.Open, null, null);
+            (_state, _problem, _unmendedReason, _lacksFiles) = (LifeState.Open, null, null, false);
             if (brokenBefore is not null)
                 tell(LifeNews.Reopened, brokenBefore);
             return false;
@@ -171,11 +181,13 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
         }
         catch (WalCorruptionException damage) when (!votes && damage is not UnknownFormatException)
         {
+            _lacksFiles = damage.LacksAllFiles;
             BreakWith(Remedy.Replace, LifeNews.Broken, damage.Message);
             return false;
         }
         catch (Exception exception)
         {
+            _lacksFiles = exception is WalCorruptionException { LacksAllFiles: true };
             Break(exception.Message, mayReopen: exception is not UnknownFormatException); // a newer program wrote that
             return exception is WalCorruptionException and not UnknownFormatException;
         }

@@ -37,6 +37,7 @@ internal sealed class RangeMaintenance(
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
+        replicas.ReopenFailed();
         await CollectGarbageAsync(stopping);
         foreach (var eventual in replicas.Open.Select(slot => slot.Logged).OfType<EventualReplica>())
             eventual.ExpireRequests();

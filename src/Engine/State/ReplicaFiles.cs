@@ -34,7 +34,6 @@ public static class ReplicaFiles
     public static bool TryDiscardDamaged(RangeReplicaOptions options, IWalFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(options);
-        options.Turns?.Journal.Release(options.Incarnation);
         try
         {
             var file = HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation);

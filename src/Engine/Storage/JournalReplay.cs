@@ -1,4 +1,3 @@
-using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
@@ -12,18 +11,20 @@ namespace GrainDb.Engine.Storage;
 /// </summary>
 internal sealed class JournalReplay(
     IWalFileSystem files,
-    string path,
-    Func<RangeId, string> directoryOf,
+    string node,
     ReplicaManifest manifest,
+    Tails tails,
     ILogger logger
 )
 {
-    /// <exception cref="IOException">A file cannot be read or written. Nothing is lost.</exception>
+    private readonly string _path = Path.Combine(node, Journal.FileName);
+
+    /// <exception cref="IOException">A file of the node cannot be read or written. Nothing is lost.</exception>
     public void Run()
     {
         try
         {
-            if (manifest.HasJournal)
+            if (manifest.HasJournal || files.FileExists(_path))
                 Replay();
         }
         catch (IOException exception)
@@ -38,69 +39,25 @@ internal sealed class JournalReplay(
 
     private void Replay()
     {
-        List<JournalTail> tails;
-        try
+        var (found, damage) = JournalReader.Read(files, _path);
+        if (damage is null)
         {
-            tails = JournalReader.ReadTails(files, path);
-        }
-        catch (WalCorruptionException damage)
-        {
-            GiveUp(damage);
+            found.ForEach(tails.Replay);
+            Journal.EmptyFile(files, _path);
             return;
         }
 
-        foreach (var tail in tails.Where(tail => manifest.Find(tail.Place.Range)?.Id == tail.Place.Replica))
-        {
-            using var records = tail.ToBatch();
-            if (!tail.Place.TryWrite(files, directoryOf(tail.Place.Range), records))
-            {
-                NodeStorageLog.JournalLost(logger, $"the log of range {tail.Place.Range} lacks its last segment", 1);
-                Distrust([tail.Place.Range]);
-            }
-        }
-
-        Journal.EmptyFile(files, path);
-    }
-
-    /// <summary>Nobody knows which logs had a tail. Only one that was closed certainly had none.</summary>
-    private void GiveUp(WalCorruptionException damage)
-    {
+        // Nobody knows which logs had a tail. One that was closed had none, and a parked tail is whole.
         var open = manifest
-            .Replicas.Where(each => each.Value.IsOpened)
+            .Replicas.Where(each => each.Value is { IsOpened: true, HasParkedTail: false })
             .Select(each => new RangeId(each.Key))
-            .Where(range => range != RangeId.Meta && MayLackTail(range))
-            .ToList();
+            .Where(range => range != RangeId.Meta && !tails.IsClosed(range))
+            .ToHashSet();
         NodeStorageLog.JournalLost(logger, damage.Message, open.Count);
-        Distrust(open);
-        if (files.FileExists(path))
-            files.Rename(path, $"{path}.damaged");
+        manifest.Change(open, entry => entry with { HasForgotten = true });
+        found.FindAll(tail => open.Contains(tail.Place.Range)).ForEach(tails.Replay);
+        if (files.FileExists(_path))
+            files.Rename(_path, $"{_path}.damaged");
         manifest.SetJournal(exists: false);
-    }
-
-    private bool MayLackTail(RangeId range)
-    {
-        var replica = directoryOf(range);
-        try
-        {
-            return !files.DirectoryExists(replica)
-                || LogRecovery.SegmentNames(files.ListFiles(replica)) is not [.., var last]
-                || new SegmentFiles(files, replica, WalOptions.Default).Read(last, SegmentScan.Run)
-                    is not { Closed: true, TailBytes: 0 };
-        }
-        catch (WalCorruptionException)
-        {
-            return true;
-        }
-    }
-
-    /// <summary>
-    /// These replicas may have forgotten records. A strong one gives up its vote, and an eventual one its dots.
-    /// </summary>
-    private void Distrust(List<RangeId> ranges)
-    {
-        var byFamily = ranges.ToLookup(range => manifest.Find(range)!.IsEventual);
-        foreach (var range in byFamily[false].Where(range => files.DirectoryExists(directoryOf(range))))
-            ReplicaFiles.GiveVoteUp(files, directoryOf(range), range, manifest.Find(range)!.Id);
-        manifest.SetForgotten(byFamily[true], hasForgotten: true);
     }
 }

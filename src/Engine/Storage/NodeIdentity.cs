@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Storage;
 /// <param name="DatabaseId">The directory's database; null before the node has joined one.</param>
 internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? DatabaseId)
 {
-    private const string FileName = "node.json";
+    public const string FileName = "node.json";
 
     /// <summary>
     /// Names a database in a message. Its whole id signs transaction ids, and any API key can read why a node is not

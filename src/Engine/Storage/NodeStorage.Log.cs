@@ -33,6 +33,9 @@ internal static partial class NodeStorageLog
     [LoggerMessage(1006, LogLevel.Warning, "could not save the location of the catalog; trying again later")]
     public static partial void MetaRangeNotSaved(ILogger logger, Exception exception);
 
+    [LoggerMessage(1063, LogLevel.Warning, "range {Range}: its retired replica cannot be deleted now: {Reason}")]
+    public static partial void NotRemoved(ILogger logger, RangeId range, string reason);
+
     [LoggerMessage(1150, LogLevel.Error, "{Damage}; another replica repairs it if there is a sound one")]
     public static partial void DamagedRun(ILogger logger, string damage);
 
@@ -46,10 +49,17 @@ internal static partial class NodeStorageLog
         1060,
         LogLevel.Error,
         "{Damage}; {Replicas} replicas may have lost their last records. Other replicas restore them; "
-            + "where there are none, run `graindb recover`"
+            + "for a strong range that has none, run `graindb recover`"
     )]
     public static partial void JournalLost(ILogger logger, string damage, int replicas);
 
     [LoggerMessage(1061, LogLevel.Warning, "the journal is not empty, so the next start replays it: {Reason}")]
     public static partial void JournalNotEmptied(ILogger logger, string reason);
+
+    [LoggerMessage(
+        1062,
+        LogLevel.Warning,
+        "range {Range}: its log cannot take its last records now; {Path} keeps them until the replica opens"
+    )]
+    public static partial void TailParked(ILogger logger, RangeId range, string path);
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
@@ -19,17 +20,20 @@ namespace GrainDb.Engine.Storage;
 /// </summary>
 internal sealed class NodeStorage
 {
-    public const string LostWithJournal = "its last records may have been lost with the journal";
+    public const string RangesName = "ranges";
 
     private readonly Lock _manifestLock = new();
     private readonly INodeSettings _node;
     private readonly ILogger<NodeStorage> _logger;
     private readonly Func<Guid> _newId;
     private readonly string _rangesDirectory;
+    private readonly AnchoredFileSystem _volume;
+    private readonly IStorageSettings _options;
     private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private DirectoryLock? _lock;
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
+    private Tails? _tails;
     private volatile MetaPlace? _metaPlace;
     private bool _hasDeleted;
 
@@ -43,9 +47,11 @@ internal sealed class NodeStorage
     )
     {
         _node = node;
+        _options = options;
         _newId = newId;
         _logger = logger;
-        _rangesDirectory = Path.Combine(node.DataDirectory, "ranges");
+        _rangesDirectory = Path.Combine(node.DataDirectory, RangesName);
+        _volume = new(files);
         Reserve = new DiskReserve { WriteBytes = node.MaxValueBytes };
         Room = new DiskRoom(
             files,
@@ -53,8 +59,8 @@ internal sealed class NodeStorage
             () => options.Wal.ReservedFreeBytes + Reserve.Bytes + Reserve.WriteBytes,
             options.Wal.MaxSegmentBytes
         );
-        Files = new ReservingFileSystem(files, Room);
-        Journal = new(Files, JournalPath, journal);
+        Files = new ReservingFileSystem(_volume, Room);
+        Journal = new(Files, JournalPath, journal, tail => Tails.Park(tail));
     }
 
     public IWalFileSystem Files { get; }
@@ -83,6 +89,11 @@ internal sealed class NodeStorage
 
     private ReplicaManifest Manifest =>
         _manifest ?? throw new InvalidOperationException("the data directory is not open");
+
+    private Tails Tails => _tails ?? throw new InvalidOperationException("the data directory is not open");
+
+    /// <summary>Where the replica of a range has its files, in the data directory of a node.</summary>
+    public static string DirectoryOf(string node, RangeId range) => Path.Combine(node, RangesName, range.ToString());
 
     /// <summary>Takes the directory for this release. Earlier ones refuse it from now on.</summary>
     /// <exception cref="IOException">The manifest cannot be written.</exception>
@@ -150,10 +161,11 @@ internal sealed class NodeStorage
         {
             if (Manifest.Add(creation.Replicas) is { } refused)
                 return refused;
-            foreach (var directory in creation.Replicas.Select(replica => DirectoryOf(replica.Range)))
+            foreach (var range in creation.Replicas.Select(replica => replica.Range))
             {
-                if (!Files.DirectoryExists(directory))
-                    Files.CreateDirectory(directory);
+                // The directory of an opened replica may be away, and an empty one must not take its place.
+                if (!Manifest.Find(range)!.IsOpened && !Files.DirectoryExists(DirectoryOf(range)))
+                    Files.CreateDirectory(DirectoryOf(range));
             }
 
             Files.SyncDirectory(_rangesDirectory);
@@ -226,9 +238,7 @@ internal sealed class NodeStorage
     public void DeleteReplica(RangeId range, Guid replica)
     {
         DeleteFiles(DirectoryOf(range));
-        lock (_manifestLock)
-            Manifest.Unlist(range, replica);
-        NodeStorageLog.Removed(_logger, range);
+        Unlist(range, () => Manifest.Unlist(range, replica));
     }
 
     /// <summary>Where the files of a replica stay that was set aside. Only an operator deletes them.</summary>
@@ -243,11 +253,12 @@ internal sealed class NodeStorage
     {
         if (FindReplica(range)?.Id != replica)
             return false;
-        if (Files.DirectoryExists(DirectoryOf(range)))
+        Journal.Release(replica);
+        if (IsThere(DirectoryOf(range)))
             Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
         RetireReplica(range, replica);
-        DeleteReplica(range, replica);
+        Unlist(range, () => Manifest.Unlist(range, replica));
         return true;
     }
 
@@ -271,9 +282,7 @@ internal sealed class NodeStorage
     public void ForgetRange(RangeId range)
     {
         DeleteFiles(DirectoryOf(range));
-        lock (_manifestLock)
-            Manifest.Forget(range);
-        NodeStorageLog.Removed(_logger, range);
+        Unlist(range, () => Manifest.Forget(range));
     }
 
     /// <summary>The replicas in the manifest, by range id.</summary>
@@ -299,7 +308,10 @@ internal sealed class NodeStorage
         {
             _lock = DirectoryLock.Acquire(Files, _node.DataDirectory);
             _identity = NodeIdentity.LoadOrCreate(Files, _node.DataDirectory, _node.Name, _newId);
+            _volume.Anchor = Path.Combine(_node.DataDirectory, NodeIdentity.FileName);
+            Files.SyncDirectory(_node.DataDirectory); // a killed process may have left its manifest only in the cache
             _manifest = ReplicaManifest.Load(Files, _node.DataDirectory);
+            _tails = new(Files, _node.DataDirectory, _manifest, _manifestLock, _logger);
             _metaPlace = MetaRangeFile.Load(Files, _node.DataDirectory);
             if (!Files.DirectoryExists(_rangesDirectory))
             {
@@ -307,16 +319,12 @@ internal sealed class NodeStorage
                 Files.SyncDirectory(_node.DataDirectory);
             }
 
-            foreach (var (range, replica) in _manifest.PartlyRemoved)
-            {
-                DeleteFiles(DirectoryOf(range));
-                _manifest.Unlist(range, replica);
-            }
-
-            new JournalReplay(Files, JournalPath, DirectoryOf, _manifest, _logger).Run();
-            CreateMetaReplica();
             if (!_manifest.IsRaised || _identity.DatabaseId is null)
                 Admission = _admission.Task;
+            foreach (var (range, replica) in _manifest.PartlyRemoved)
+                FinishRemoval(range, replica);
+            new JournalReplay(Files, _node.DataDirectory, _manifest, _tails, _logger).Run();
+            CreateMetaReplica();
         }
         catch (Exception exception)
         {
@@ -336,7 +344,7 @@ internal sealed class NodeStorage
         {
             Journal.Empty();
         }
-        catch (Exception exception) when (exception is IOException or WalBrokenException)
+        catch (IOException exception)
         {
             NodeStorageLog.JournalNotEmptied(_logger, exception.Message);
         }
@@ -364,17 +372,31 @@ internal sealed class NodeStorage
     /// <summary>Whether a replica was deleted since the last call.</summary>
     public bool TakeDeletions() => Interlocked.Exchange(ref _hasDeleted, false);
 
-    /// <summary>Lets an eventual replica go on without the records that it may have lost with the journal.</summary>
-    /// <returns>False if the node has no such replica.</returns>
-    public bool TryAcceptLoss(RangeId range, Guid replica)
+    /// <summary>A file that cannot be deleted must not keep the other ranges from starting.</summary>
+    private void FinishRemoval(RangeId range, Guid replica)
     {
+        try
+        {
+            DeleteReplica(range, replica);
+        }
+        catch (IOException exception)
+        {
+            NodeStorageLog.NotRemoved(_logger, range, exception.Message);
+        }
+    }
+
+    /// <summary>The last step of each removal. No tail can be parked between its two parts.</summary>
+    private void Unlist(RangeId range, Action changeManifest)
+    {
+        Room.Release(DirectoryOf(range));
         lock (_manifestLock)
         {
-            if (Manifest.Find(range) is not { HasForgotten: true } entry || entry.Id != replica)
-                return false;
-            Manifest.SetForgotten([range], hasForgotten: false);
-            return true;
+            Tails.Delete(range);
+            changeManifest();
         }
+
+        Volatile.Write(ref _hasDeleted, true);
+        NodeStorageLog.Removed(_logger, range);
     }
 
     /// <summary>Each bootstrap node creates its replica of the catalog itself; see <c>MetaFormation</c>.</summary>
@@ -396,16 +418,17 @@ internal sealed class NodeStorage
     /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
     private void DeleteFiles(string directory)
     {
-        Volatile.Write(ref _hasDeleted, true);
-        Room.Release(directory);
-        if (!Files.DirectoryExists(directory))
+        if (!IsThere(directory))
             return;
         Clear(directory);
         Files.DeleteDirectory(directory);
         Files.SyncDirectory(_rangesDirectory);
     }
 
-    /// <summary>Opens the files of a listed replica, and then marks it as opened.</summary>
+    /// <summary>
+    /// Completes the log of a listed replica with its tail, opens its files, and then marks it as opened. If it has
+    /// forgotten records, its files say so before the manifest stops saying it.
+    /// </summary>
     public T OpenReplica<T>(
         RangeId range,
         bool isEventual,
@@ -424,21 +447,19 @@ internal sealed class NodeStorage
             );
         if (StorageFaults.OpenMissingAsEmpty && !HasFiles(directory))
             entry = entry with { IsOpened = false };
-        if (entry.IsOpened && !HasFiles(directory))
-            throw new WalCorruptionException(
-                directory,
-                0,
-                "the manifest lists this replica, but its files are missing"
-            );
-        if (entry.HasForgotten)
-            throw new WalCorruptionException(directory, 0, LostWithJournal);
-        if (!entry.IsOpened)
-            MakeEmpty(directory);
+        if (entry.IsOpened)
+            entry = Complete(range, entry.Id);
+        else
+            MakeEmpty(range, entry);
         var replica = open(entry);
         try
         {
             lock (_manifestLock)
+            {
                 Manifest.MarkOpened(range, entry.Id);
+                if (entry.HasForgotten)
+                    Manifest.Change([range], _ => entry with { HasForgotten = false });
+            }
         }
         catch
         {
@@ -501,13 +522,46 @@ internal sealed class NodeStorage
         }
     }
 
-    public bool HasFiles(string directory) => Files.DirectoryExists(directory) && Files.ListFiles(directory).Count > 0;
+    public bool HasFiles(string directory) => IsThere(directory) && Files.ListFiles(directory).Count > 0;
+
+    /// <exception cref="IOException">Nobody knows, because all ranges are away.</exception>
+    private bool IsThere(string directory) =>
+        Files.DirectoryExists(directory)
+        || Files.ListDirectories(_rangesDirectory).Contains(Path.GetFileName(directory));
+
+    /// <returns>The entry with which the replica opens.</returns>
+    private ReplicaManifest.Entry Complete(RangeId range, Guid replica)
+    {
+        var directory = DirectoryOf(range);
+        Journal.Release(replica);
+        if (!HasFiles(directory))
+            throw new WalCorruptionException(directory, 0, "the manifest lists this replica, but its files are missing")
+            {
+                LacksAllFiles = true,
+            };
+        Tails.Unpark(range, _options.Wal);
+        var entry = FindReplica(range)!;
+        if (entry is { HasForgotten: true, IsEventual: true })
+            return entry with { LaterActors = [.. entry.LaterActors ?? [], _newId()] };
+        if (entry.HasForgotten)
+            ReplicaFiles.GiveVoteUp(Files, directory, range, replica);
+        return entry;
+    }
 
     /// <summary>
-    /// Removes leftovers of a crash before the replica was marked as opened. No other node has seen them.
+    /// Removes leftovers of a crash before the replica was marked as opened. No other node has seen them. But the
+    /// directory of a replaced eventual replica may have come back, with writes that only it has.
     /// </summary>
-    private void MakeEmpty(string directory)
+    private void MakeEmpty(RangeId range, ReplicaManifest.Entry entry)
     {
+        var directory = DirectoryOf(range);
+        if (entry.IsEventual && HasLogOfAnother(directory, entry.Id))
+        {
+            var aside = AsidePathOf(range, _newId());
+            NodeStorageLog.DamagedSetAside(_logger, range, aside);
+            Files.Rename(directory, aside);
+        }
+
         if (Files.DirectoryExists(directory))
         {
             Clear(directory);
@@ -518,6 +572,16 @@ internal sealed class NodeStorage
         Files.SyncDirectory(_rangesDirectory);
     }
 
+    private bool HasLogOfAnother(string directory, Guid replica)
+    {
+        if (!HasFiles(directory) || LogRecovery.SegmentNames(Files.ListFiles(directory)) is not [var name, ..])
+            return false;
+        using var file = Files.OpenRead(Path.Combine(directory, name));
+        Span<byte> first = stackalloc byte[SegmentHeader.Bytes];
+        return !SegmentHeader.TryDecode(first[..file.Read(0, first)], out var header, out _)
+            || header.Incarnation != replica;
+    }
+
     private void Clear(string directory)
     {
         foreach (var file in Files.ListFiles(directory))
@@ -525,5 +589,5 @@ internal sealed class NodeStorage
     }
 
     /// <summary>Where the replica of a range has its files.</summary>
-    public string DirectoryOf(RangeId range) => Path.Combine(_rangesDirectory, range.ToString());
+    public string DirectoryOf(RangeId range) => DirectoryOf(_node.DataDirectory, range);
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -36,6 +37,9 @@ internal sealed class ReplicaManifest
     private readonly string _path;
     private Content _content;
 
+    // The last write has failed, so the file may differ from the memory.
+    private bool _isInDoubt;
+
     private ReplicaManifest(IWalFileSystem files, string path, Content content)
     {
         _files = files;
@@ -47,6 +51,7 @@ internal sealed class ReplicaManifest
     /// <param name="Id">The replica's id, which is also in the headers of its files.</param>
     /// <param name="IsOpened">Whether its log has ever been opened. From then on its files must exist.</param>
     /// <param name="Initial">The voters until a record of the log changes them.</param>
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)] // a damaged name must not read as "false"
     internal sealed record Entry(Guid Id, bool IsOpened, RangeConfiguration Initial)
     {
         /// <summary>The conflict policy of an eventual keyspace; null in a strong one. It never changes.</summary>
@@ -65,10 +70,19 @@ internal sealed class ReplicaManifest
         public bool HasHardState { get; init; }
 
         /// <summary>
-        /// Whether an eventual replica may have lost records with the journal, and so could give a dot twice.
+        /// Whether it may have lost records with the journal. Its next opening takes the vote of a strong replica, and
+        /// gives an eventual one a new actor.
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasForgotten { get; init; }
+
+        /// <summary>Whether its last records are in a file of their own; see <see cref="Tails"/>.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasParkedTail { get; init; }
+
+        /// <summary>The actors that an eventual replica got after it had forgotten; null if it never has.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public IReadOnlyList<Guid>? LaterActors { get; init; }
     }
 
     /// <summary>The content of the file.</summary>
@@ -129,6 +143,8 @@ internal sealed class ReplicaManifest
     {
         var path = Path.Combine(directory, FileName);
         if (!files.FileExists(path))
+        {
+            RequireUnused(files, directory, path);
             return new(
                 files,
                 path,
@@ -139,6 +155,8 @@ internal sealed class ReplicaManifest
                     null
                 )
             );
+        }
+
         try
         {
             // The format comes first, because a later one may have other members.
@@ -186,12 +204,13 @@ internal sealed class ReplicaManifest
 
     public void SetJournal(bool exists) => Write(_content with { HasJournal = exists });
 
-    public void SetForgotten(IEnumerable<RangeId> ranges, bool hasForgotten)
+    /// <summary>
+    /// Notes what has become of tails. That raises the format, because an earlier release would overlook it.
+    /// </summary>
+    public void Change(IEnumerable<RangeId> ranges, Func<Entry, Entry> change)
     {
-        var changed = ranges.Select(range =>
-            KeyValuePair.Create(range.Value, Find(range)! with { HasForgotten = hasForgotten })
-        );
-        Write(_content with { Replicas = _content.Replicas.SetItems(changed) });
+        var changed = ranges.Select(range => KeyValuePair.Create(range.Value, change(Find(range)!)));
+        Write(_content with { Format = Format, Replicas = _content.Replicas.SetItems(changed) });
     }
 
     public Entry? Find(RangeId range) => _content.Replicas.GetValueOrDefault(range.Value);
@@ -307,6 +326,21 @@ internal sealed class ReplicaManifest
     public IReadOnlyList<RangeId> KnownRanges() =>
         [.. _content.Replicas.Keys.Union(_content.Removed.Keys).Select(id => new RangeId(id))];
 
+    /// <summary>The manifest is older than all replicas. An empty one would count them as retired.</summary>
+    private static void RequireUnused(IWalFileSystem files, string directory, string path)
+    {
+        var ranges = Path.Combine(directory, NodeStorage.RangesName);
+        if (
+            files.FileExists(Path.Combine(directory, Journal.FileName))
+            || (files.DirectoryExists(ranges) && files.ListDirectories(ranges).Any(name => name.All(char.IsAsciiDigit)))
+        )
+            throw new WalCorruptionException(
+                path,
+                0,
+                "the file is missing, but the node has data. Put it back, or start the node with an empty directory"
+            );
+    }
+
     private static int FormatOf(JsonElement content) =>
         content.ValueKind == JsonValueKind.Object
         && content.TryGetProperty("format", out var member)
@@ -326,14 +360,15 @@ internal sealed class ReplicaManifest
     /// </summary>
     private void Write(Content changed)
     {
-        if (changed == _content)
+        if (changed == _content && !_isInDoubt)
             return;
+        _isInDoubt = true;
         DurableFile.Replace(
             _files,
             _path,
             JsonSerializer.SerializeToUtf8Bytes(changed, ReplicaManifestJson.Default.Content)
         );
-        _content = changed;
+        (_content, _isInDoubt) = (changed, false);
     }
 }
 

@@ -108,6 +108,8 @@ internal sealed class ReplicaOpener(
             options.GroupCommit
         )
         {
+            HasForgotten = entry.HasForgotten,
+            LaterActors = entry.LaterActors ?? [],
             Idempotency = node.Idempotency,
             Runs = runs,
             Memory = memory,

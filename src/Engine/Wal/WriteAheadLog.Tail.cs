@@ -15,6 +15,7 @@ public sealed partial class WriteAheadLog
     // Changed under that lock and the gate.
     private readonly WalBatch _tail = new();
     private ReadOnlyMemory<byte> _staged;
+    private bool _isTailParked;
 
     // False while the files may end with a close mark, which promises that the log needs no journal.
     private bool _endsWithBatch;
@@ -100,10 +101,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>
-    /// Makes the tail durable in its segment. Any thread may call it, also after the log has broken or was closed.
-    /// </summary>
-    /// <exception cref="WalBrokenException">It failed. The journal keeps the tail, and tries again.</exception>
+    /// <summary>Makes the tail durable in its segment. Any thread may call it.</summary>
+    /// <exception cref="WalBrokenException">It failed. The journal keeps the tail until it is parked.</exception>
     internal void Spill()
     {
         lock (_spilling)
@@ -112,8 +111,10 @@ public sealed partial class WriteAheadLog
                 return;
             try
             {
+                if (_isTailParked)
+                    throw new IOException("its tail is parked"); // the next opening owns the segment by now
                 if (_disposed)
-                    _ = PlaceOfTail.TryWrite(_files.FileSystem, Directory, _tail); // its replica may be deleted
+                    SpillClosed();
                 else
                     WriteFrame(_tail);
                 lock (_gate)
@@ -126,6 +127,39 @@ public sealed partial class WriteAheadLog
             {
                 throw Break("writing a batch failed", exception);
             }
+        }
+    }
+
+    /// <summary>Makes the tail durable outside the journal, also after the log has broken or was closed.</summary>
+    /// <exception cref="IOException">It cannot be parked either. The journal keeps it, and tries again.</exception>
+    internal void SpillOrPark(Action<JournalTail> park)
+    {
+        lock (_spilling)
+        {
+            try
+            {
+                if (!_isTailParked)
+                    Spill();
+            }
+            catch (WalBrokenException)
+            {
+                park(new(PlaceOfTail, [_tail.Bytes]));
+                _isTailParked = true;
+            }
+        }
+    }
+
+    private void SpillClosed()
+    {
+        try
+        {
+            if (!PlaceOfTail.TryWrite(_files.FileSystem, Directory, _tail))
+                throw new FileNotFoundException($"{_active.Path} is missing");
+        }
+        catch (IOException)
+        {
+            if (!JournalFaults.DropUnseenTail)
+                throw;
         }
     }
 

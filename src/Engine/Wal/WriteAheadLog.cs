@@ -296,7 +296,6 @@ public sealed partial class WriteAheadLog : IDisposable
         ArgumentNullException.ThrowIfNull(fs);
         options.Check(nameof(options));
         DurableDirectory.Create(fs, directory);
-        turns?.Journal.Release(incarnation);
         return new(options, fs, directory, range, incarnation) { Turns = turns };
     }
 

@@ -91,13 +91,8 @@ internal sealed class DamagedPartitions(
     private async Task<bool> TryGiveUpAsync(GivenUpReplica consent, CancellationToken stopping)
     {
         var (range, id) = (consent.Partition, consent.Replica.Id);
-
-        if (partitions.Find(range) is not { } partition)
+        if (partitions.Find(range) is null)
             return false;
-
-        // An only replica may give its lost dots again, because no other replica has seen them.
-        if (files.FindReplica(range) is { HasForgotten: true } && partition.Configuration.All is [_])
-            await host.AcceptLossAsync(range, id);
         if (await host.FindAsync(range, id) is not { } replica)
         {
             if (host.IdOf(range) == id && host.FindSlot(range) is { Life.IsLost: true })

@@ -82,16 +82,21 @@ public static class CommandLineParser
     private static Invocation ParseWal(IReadOnlyList<string> args)
     {
         if (args.Count < 2)
-            throw new StartRefusedException("wal: needs a command, inspect or verify, and a directory");
-        if (args[1] is not ("inspect" or "verify"))
-            throw new StartRefusedException($"wal {args[1]}: unknown command, must be inspect or verify");
+            throw new StartRefusedException("wal: needs a command, inspect, verify or replay, and a directory");
+        if (args[1] is not ("inspect" or "verify" or "replay"))
+            throw new StartRefusedException($"wal {args[1]}: unknown command, must be inspect, verify or replay");
         if (args.Count < 3 || args[2].Length == 0)
             throw new StartRefusedException($"wal {args[1]}: needs a directory");
         if (args.Count > 3)
             throw new StartRefusedException($"wal {args[1]}: unexpected argument '{args[3]}' after the directory");
         if (!Directory.Exists(args[2]))
             throw new StartRefusedException($"wal {args[1]} {args[2]}: no such directory");
-        return args[1] == "inspect" ? new Invocation.InspectWal(args[2]) : new Invocation.VerifyWal(args[2]);
+        return args[1] switch
+        {
+            "inspect" => new Invocation.InspectWal(args[2]),
+            "verify" => new Invocation.VerifyWal(args[2]),
+            _ => new Invocation.ReplayWal(args[2]),
+        };
     }
 
     private static Invocation.Serve ParseServe(IReadOnlyList<string> args)

@@ -38,6 +38,7 @@ public static class Usage
             Offline tools:
               graindb wal inspect DIR   print the log in DIR
               graindb wal verify DIR    check the log in DIR
+              graindb wal replay DIR    move the journal of a stopped node to the logs of its ranges
 
               graindb migrate-membership --node NAME [--data DIR] [--region NAME]
                                         change a stopped database over to its own membership

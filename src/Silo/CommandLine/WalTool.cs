@@ -1,26 +1,53 @@
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Inspection;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Exit;
 
 namespace GrainDb.Silo.CommandLine;
 
-/// <summary>Runs <c>wal inspect DIR</c> and <c>wal verify DIR</c>, which read a log offline.</summary>
+/// <summary>Runs <c>wal inspect</c>, <c>wal verify</c> and <c>wal replay</c>, which work offline.</summary>
 public static class WalTool
 {
     public static int Inspect(string directory, TextWriter output)
     {
-        WalInspector.Inspect(new NativeFileSystem(), Existing(directory), output);
+        WalInspector.Run(new NativeFileSystem(), Existing(directory), output, details: true, _ => [], Expect);
         return ExitCode.Success;
     }
 
     /// <summary>Returns <see cref="ExitCode.Failed"/> if the log is damaged.</summary>
     public static int Verify(string directory, TextWriter output) =>
-        WalInspector.Verify(new NativeFileSystem(), Existing(directory), output, FindDamagedRuns, NeedsJournal) == 0
+        WalInspector.Run(new NativeFileSystem(), Existing(directory), output, details: false, FindDamagedRuns, Expect)
+        == 0
             ? ExitCode.Success
             : ExitCode.Failed;
+
+    /// <summary>Returns <see cref="ExitCode.Failed"/> if the directory of a range is still not whole.</summary>
+    public static int Replay(string directory, TextWriter output)
+    {
+        var (files, isWhole) = (new NativeFileSystem(), true);
+        try
+        {
+            if (WalInspector.Nodes(files, Existing(directory)) is not [_, ..] nodes)
+                throw new StartRefusedException($"wal replay: '{directory}' is not the data directory of a node");
+            foreach (var node in nodes)
+            {
+                var problems = StoppedJournal.Replay(files, node);
+                problems.ForEach(problem => output.WriteLine($"problem {problem}"));
+                if (problems is [])
+                    output.WriteLine($"ok {node}: the logs have all that the journal had");
+                isWhole &= problems is [];
+            }
+        }
+        catch (Exception exception) when (exception is IOException or WalCorruptionException or NodeStartException)
+        {
+            throw new StartRefusedException($"wal replay: {exception.Message}");
+        }
+
+        return isWhole ? ExitCode.Success : ExitCode.Failed;
+    }
 
     private static IEnumerable<WalCorruptionException> FindDamagedRuns(string replica)
     {
@@ -39,15 +66,5 @@ public static class WalTool
             ? directory
             : throw new StartRefusedException($"wal: there is no directory '{directory}'");
 
-    private static bool NeedsJournal(string node)
-    {
-        try
-        {
-            return ReplicaManifest.Load(new NativeFileSystem(), node).HasJournal;
-        }
-        catch (Exception exception) when (exception is WalCorruptionException or NodeStartException)
-        {
-            return false; // the logs can be checked without a manifest
-        }
-    }
+    private static ExpectedFiles Expect(string node) => StoppedJournal.Expect(new NativeFileSystem(), node);
 }

@@ -27,6 +27,8 @@ public abstract record Invocation
 
     public sealed record VerifyWal(string Directory) : Invocation;
 
+    public sealed record ReplayWal(string Directory) : Invocation;
+
     public sealed record ShowHelp : Invocation;
 
     public sealed record ShowVersion : Invocation;

@@ -1,7 +1,6 @@
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal.Journals;
@@ -40,13 +39,13 @@ public sealed class LostJournalTests
         await range.UntilWrittenAsync(0, "later", "v");
         await cluster.UntilAsync(() => Task.FromResult(range.IsSettled()));
 
-        Assert.NotEqual(partition.On("Silo_2")!.Id, cluster.Service<EventualHost>(2).IdOf(partition.Id));
+        Assert.Single(cluster.Service<NodeStorage>(2).FindReplica(partition.Id)!.LaterActors!);
         Assert.Equal(["v"], await carts.ValuesAsync(2, "k", EventualLevel.All));
         Assert.True((await cluster.GetAsync(2, "default", "k")).Found);
     }
 
     [Fact]
-    public async Task An_only_node_goes_on_with_its_older_keys_after_the_operator_agrees()
+    public async Task An_only_node_keeps_its_older_keys_and_only_strong_ranges_wait_for_the_operator()
     {
         using var directory = new TestDirectory();
         await using var cluster = await GrainDbCluster.StartAsync(directory, [1], new StorageOptions());
@@ -58,8 +57,8 @@ public sealed class LostJournalTests
         var preview = await recovery.PreviewAsync(request, Token);
 
         Assert.Contains(preview.Ranges, each => each.Range.Keyspace == "default");
-        Assert.Contains(preview.Ranges, each => each.Range.Keyspace == "carts");
-        Assert.NotNull((await carts.GetAsync(0, "k")).Failure);
+        Assert.DoesNotContain(preview.Ranges, each => each.Range.Keyspace == "carts");
+        Assert.Equal(["v"], await carts.ValuesAsync(0, "k"));
 
         var id = (await recovery.RecoverAsync(request, preview.Plan, Token)).Id;
         await cluster.UntilAsync(async () =>

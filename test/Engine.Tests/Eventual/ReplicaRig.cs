@@ -6,6 +6,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -28,7 +29,9 @@ internal sealed class ReplicaRig
         ReplicaStanding beginning,
         IdempotencyBounds? idempotency = null,
         WalOptions? wal = null,
-        bool hasRuns = false
+        bool hasRuns = false,
+        Journal? journal = null,
+        Guid? newActor = null
     )
     {
         Disk = disk;
@@ -45,6 +48,9 @@ internal sealed class ReplicaRig
             {
                 Idempotency = idempotency ?? IdempotencyBounds.Default,
                 Runs = Runs,
+                Turns = journal is null ? null : new(journal, _flushes.Enqueue),
+                HasForgotten = newActor is not null,
+                LaterActors = newActor is { } actor ? [actor] : [],
             },
             disk,
             new HybridLogicalClock(Time, HybridLogicalClock.DefaultMaxOffset),

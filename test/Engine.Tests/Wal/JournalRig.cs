@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
+using GrainDb.Simulation.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -32,19 +33,19 @@ internal sealed class JournalRig : IDisposable
 
     public JournalRig()
     {
-        DurableDirectory.Create(Disk, Node);
-        var manifest = ReplicaManifest.Load(Disk, Node);
-        manifest.Add([.. All.Select(log => new PlannedReplica(RangeOf(log), IdOf(log), RangeConfiguration.Unknown))]);
-        Journal.Create(Disk, JournalPath);
-        manifest.SetJournal(exists: true);
-        Turns = new(new(Disk, JournalPath, Sizes), _scheduled.Enqueue);
+        Storage = Start(Disk, () => Absence);
+        Storage.CreateReplicas(
+            new(
+                Storage.Identity.Incarnation,
+                [.. All.Select(log => new PlannedReplica(RangeOf(log), IdOf(log), RangeConfiguration.Unknown))]
+            )
+        );
+        Storage.CreateJournal();
+        Turns = new(Storage.Journal, _scheduled.Enqueue);
         Turns.Journal.Start(salt: 1);
-        _logs = [.. All.Select(log => Open(Disk, log, Turns))];
+        _logs = [.. All.Select(log => Open(Storage, log, Turns))];
         foreach (var log in All)
-        {
             PromiseOf(Disk, log).Write(ReplicaFiles.NoPromise with { PromisedEpoch = new(9) });
-            manifest.MarkOpened(RangeOf(log), IdOf(log));
-        }
 
         Write(All);
     }
@@ -57,17 +58,50 @@ internal sealed class JournalRig : IDisposable
 
     public WriteAheadLog this[int log] => _logs[log];
 
-    public static void Replay(FaultyFileSystem disk) =>
-        new JournalReplay(
-            disk,
-            JournalPath,
-            range => $"{Node}/ranges/{range}",
-            ReplicaManifest.Load(disk, Node),
-            NullLogger.Instance
-        ).Run();
+    public NodeStorage Storage { get; }
 
-    public static bool Votes(FaultyFileSystem disk, int log) =>
-        PromiseOf(disk, log).Read()!.ReplicaState == (byte)ReplicaState.Member;
+    public Absence? Absence { get; set; }
+
+    /// <summary>Opens the data directory as a new process does, and so replays the journal.</summary>
+    public static NodeStorage Start(FaultyFileSystem disk, Func<Absence?>? absence = null)
+    {
+        var settings = new MachineSettings("other", "local", new());
+        var volume = new RemovableVolume(disk, absence ?? (() => null));
+        var storage = new NodeStorage(
+            settings,
+            settings,
+            Sizes,
+            volume,
+            Guid.NewGuid,
+            NullLogger<NodeStorage>.Instance
+        );
+        storage.Open();
+        return storage;
+    }
+
+    public static bool Votes(NodeStorage storage, int log)
+    {
+        Open(storage, log).Dispose();
+        return PromiseOf(storage.Files, log).Read()!.ReplicaState == (byte)ReplicaState.Member;
+    }
+
+    public static RangeId RangeOf(int log) => new(log + 1);
+
+    public static WriteAheadLog Open(NodeStorage storage, int log, WriteTurns? turns = null) =>
+        storage.OpenReplica(
+            RangeOf(log),
+            isEventual: false,
+            entry =>
+                WriteAheadLog.OpenInTurns(
+                    TestLog.Small,
+                    storage.Files,
+                    storage.DirectoryOf(RangeOf(log)),
+                    RangeOf(log),
+                    entry.Id,
+                    turns
+                ),
+            opened => opened.Recovery
+        );
 
     /// <summary>One turn with a batch for each of these logs.</summary>
     public void Write(int[] logs, int records = 1, ulong epoch = 1)
@@ -101,19 +135,19 @@ internal sealed class JournalRig : IDisposable
     public void Reopen(int log)
     {
         _logs[log].Dispose();
-        _logs[log] = Open(Disk, log, Turns);
+        _logs[log] = Open(Storage, log, Turns);
         _expected[log] = (AssertWhole(log, _logs[log]), []);
     }
 
     /// <summary>Starts on a disk as a node does, and checks every log.</summary>
     public void AssertWhole(FaultyFileSystem disk)
     {
-        Replay(disk);
+        var storage = Start(disk);
         foreach (var index in All)
         {
-            using var log = Open(disk, index, turns: null);
-            AssertWhole(index, log);
-            Assert.True(Votes(disk, index));
+            using (var log = Open(storage, index))
+                AssertWhole(index, log);
+            Assert.True(Votes(storage, index));
         }
     }
 
@@ -126,15 +160,10 @@ internal sealed class JournalRig : IDisposable
 
     public void Dispose() => Turns.Journal.Dispose();
 
-    private static RangeId RangeOf(int log) => new(log + 1);
-
     private static Guid IdOf(int log) => new(log + 1, 0, 0, new byte[8]);
 
-    private static HardStateFile PromiseOf(FaultyFileSystem disk, int log) =>
+    private static HardStateFile PromiseOf(IWalFileSystem disk, int log) =>
         HardStateFile.Open(disk, $"{Node}/ranges/{RangeOf(log)}", RangeOf(log), IdOf(log));
-
-    private static WriteAheadLog Open(FaultyFileSystem disk, int log, WriteTurns? turns) =>
-        WriteAheadLog.OpenInTurns(TestLog.Small, disk, $"{Node}/ranges/{RangeOf(log)}", RangeOf(log), IdOf(log), turns);
 
     private sealed class Writer(WriteAheadLog log, WalBatch batch, Action acknowledge) : ITurnTaker
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
+using GrainDb.Grains.Hosting;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;
 using Xunit;
@@ -34,7 +35,8 @@ public sealed class JournalTests
         rig => rig.Turns.Journal.Empty(),
     ];
 
-    public static TheoryData<string> Errors => [.. DeliberateErrors.NamesIn(typeof(JournalFaults))];
+    public static TheoryData<string> Errors =>
+        [.. DeliberateErrors.NamesIn(typeof(JournalFaults)).Except([nameof(JournalFaults.DropUnseenTail)])];
 
     [Fact]
     public void A_turn_costs_one_write_and_one_flush_and_readers_see_its_records()
@@ -78,7 +80,7 @@ public sealed class JournalTests
                 using var rig = Run(first, DiskFault.Crash, out _);
                 var disk = rig.Disk.AfterProcessKill();
                 disk.Faults = operation => operation.Index == second ? DiskFault.Crash : DiskFault.None;
-                isCut = Record.Exception(() => Replay(disk)) is SimulatedCrashException;
+                isCut = Record.Exception(() => Start(disk)) is SimulatedCrashException;
                 rig.AssertWhole(disk.AfterPowerLoss(CrashOutcome.Random(cuts)));
             }
         }
@@ -112,24 +114,8 @@ public sealed class JournalTests
 
         disk.FlipBit(JournalPath, disk.ReadAll(JournalPath).AsSpan().LastIndexOfAnyExcept((byte)0), 0);
 
-        Assert.Single(Assert.Single(JournalReader.ReadTails(disk, JournalPath)).Batches);
+        Assert.Single(Assert.Single(JournalReader.Read(disk, JournalPath).Tails).Batches);
         rig.AssertWhole(disk);
-    }
-
-    [Fact]
-    public void A_log_that_cannot_spill_keeps_no_other_from_opening()
-    {
-        using var rig = new JournalRig();
-        rig.Write(All);
-        rig.Disk.Faults = operation =>
-            operation.Path.StartsWith(rig[0].Directory, StringComparison.Ordinal)
-                ? DiskFault.InputOutput
-                : DiskFault.None;
-
-        Assert.Throws<WalBrokenException>(rig.Turns.Journal.Empty);
-        rig.Reopen(1);
-
-        rig.AssertWhole(rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
     }
 
     [Fact]
@@ -142,7 +128,7 @@ public sealed class JournalTests
 
         rig.Turns.Journal.EndLap();
 
-        Assert.Empty(JournalReader.ReadTails(rig.Disk, JournalPath));
+        Assert.Empty(JournalReader.Read(rig.Disk, JournalPath).Tails);
         rig.AssertWhole(crashed);
     }
 
@@ -154,22 +140,107 @@ public sealed class JournalTests
 
         rig[0].InstallSnapshot(lsn: 1, epoch: 2, timestamp: 1, "state");
 
-        Assert.Equal([2, 3], JournalReader.ReadTails(rig.Disk, JournalPath).Select(tail => tail.Place.Range.Value));
+        Assert.Equal([2, 3], JournalReader.Read(rig.Disk, JournalPath).Tails.Select(tail => tail.Place.Range.Value));
     }
 
     [Fact]
-    public void A_log_that_has_lost_the_segment_of_its_tail_does_not_vote_and_a_removed_one_is_ignored()
+    public void A_journal_that_the_manifest_does_not_name_is_replayed()
+    {
+        using var rig = new JournalRig();
+        rig.Write(All);
+        var (disk, manifest) = (rig.Disk.AfterProcessKill(), $"{Node}/manifest.json");
+
+        disk.FlipBit(manifest, disk.ReadAll(manifest).AsSpan().IndexOf("hasJournal"u8), 0);
+
+        rig.AssertWhole(disk);
+    }
+
+    [Fact]
+    public void A_node_without_its_manifest_does_not_start_and_keeps_its_journal()
     {
         using var rig = new JournalRig();
         rig.Write(All);
         var disk = rig.Disk.AfterProcessKill();
-        foreach (var log in All[..2])
-            disk.Delete($"{rig[log].Directory}/{WalFileNames.Segment(new(1))}");
-        ReplicaManifest.Load(disk, Node).Forget(new(2));
+        disk.Rename($"{Node}/manifest.json", $"{Node}/away");
 
-        Replay(disk);
+        Assert.Contains(
+            "Put it back",
+            Assert.Throws<NodeStartException>(() => Start(disk)).Message,
+            StringComparison.Ordinal
+        );
 
-        Assert.Equal([false, true, true], All.Select(log => Votes(disk, log)));
+        disk.Rename($"{Node}/away", $"{Node}/manifest.json");
+        rig.AssertWhole(disk);
+    }
+
+    [Fact]
+    public void The_frames_before_damage_are_replayed()
+    {
+        using var rig = new JournalRig();
+        rig.Write(All);
+        rig.Write(All);
+        var damaged = EndOfJournal(rig) + FrameHeader.Bytes;
+        rig.Write(All);
+        rig.Write(All);
+        var disk = rig.Disk.AfterProcessKill();
+        disk.FlipBit(JournalPath, damaged, 0);
+
+        var storage = Start(disk);
+
+        Assert.DoesNotContain(All, log => Votes(storage, log));
+        Assert.All(All, log => Assert.Equal(TestLog.Entries(1, 3, 1), Open(storage, log).ReadAll()));
+    }
+
+    [Fact]
+    public void A_tail_whose_mark_is_damaged_overwrites_nothing()
+    {
+        using var rig = new JournalRig();
+        rig.Write([0]);
+        var mark = EndOfJournal(rig) + FrameHeader.Bytes;
+        rig.TruncateLast(0);
+        rig.Write([0], epoch: 2);
+        rig.Write([1]);
+        var disk = rig.Disk.AfterProcessKill();
+
+        disk.FlipBit(JournalPath, mark, 0);
+
+        Assert.Single(JournalReader.Read(disk, JournalPath).Tails, tail => tail.Place.Range == RangeOf(0));
+        rig.AssertWhole(0, Open(Start(disk), 0));
+    }
+
+    [Fact]
+    public void The_directory_of_a_range_is_whole_only_after_an_offline_replay()
+    {
+        using var rig = new JournalRig();
+        using var output = new StringWriter();
+        rig.Write([0], records: 3);
+        var disk = rig.Disk.AfterProcessKill();
+        Assert.Equal(1, WalInspector.Verify(disk, rig[0].Directory, output));
+        Assert.Contains("lacks its last 3 records", output.ToString(), StringComparison.Ordinal);
+        Assert.Throws<DirectoryLockedException>(() => StoppedJournal.Replay(rig.Disk, Node));
+
+        Assert.Empty(StoppedJournal.Replay(disk, Node));
+
+        Assert.Equal(0, WalInspector.Verify(disk, rig[0].Directory, output));
+        using var alone = WriteAheadLog.Open(TestLog.Small, disk, rig[0].Directory, RangeOf(0), rig[0].Replica);
+        rig.AssertWhole(0, alone);
+    }
+
+    [Theory]
+    [InlineData(Node, AbsenceKind.NotFound)]
+    [InlineData(Node, AbsenceKind.Failing)]
+    [InlineData(Node, AbsenceKind.MountPoint)]
+    [InlineData($"{Node}/ranges", AbsenceKind.NotFound)]
+    [InlineData($"{Node}/ranges/1", AbsenceKind.NotFound)]
+    public void A_directory_that_goes_away_at_any_call_loses_nothing(string directory, AbsenceKind kind) =>
+        Assert.InRange(TakeAwayEverywhere(directory, kind), 100, 1000);
+
+    [Fact]
+    public void An_absence_notices_a_tail_that_is_dropped_because_its_segment_is_not_seen()
+    {
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), nameof(JournalFaults.DropUnseenTail));
+
+        Assert.Throws<Xunit.Sdk.EqualException>(() => TakeAwayEverywhere(Node, AbsenceKind.NotFound));
     }
 
     [Theory]
@@ -189,11 +260,14 @@ public sealed class JournalTests
             disk.FlipBit(JournalPath, offset, 0);
         else
             disk.Delete(JournalPath);
-        Assert.Equal(1, WalInspector.Verify(disk, Node, output, _ => [], needsJournal: _ => true));
+        Assert.Equal(
+            1,
+            WalInspector.Run(disk, Node, output, details: false, _ => [], node => StoppedJournal.Expect(disk, node))
+        );
 
-        Replay(disk);
+        var storage = Start(disk);
 
-        Assert.Equal([false, true, false], All.Select(log => Votes(disk, log)));
+        Assert.Equal([false, true, false], All.Select(log => Votes(storage, log)));
         Assert.Equal(flipped is not null, disk.FileExists($"{JournalPath}.damaged"));
     }
 
@@ -224,6 +298,44 @@ public sealed class JournalTests
 
     private static IEnumerable<Action<JournalRig>> Turns(int count) =>
         Enumerable.Repeat<Action<JournalRig>>(rig => rig.Write(All), count);
+
+    private static int EndOfJournal(JournalRig rig) =>
+        rig.Disk.ReadAll(JournalPath).AsSpan().LastIndexOfAnyExcept((byte)0);
+
+    /// <summary>Meanwhile the node closes its logs, tries to open them, and tries to start its journal anew.</summary>
+    /// <returns>The number of calls.</returns>
+    private static int TakeAwayEverywhere(string directory, AbsenceKind kind)
+    {
+        for (var at = 0; ; at++)
+        {
+            var away = new Absence(directory, kind) { AfterCalls = at, EndsHandles = true };
+            using var rig = new JournalRig { Absence = away };
+            foreach (var step in Script.TakeWhile(_ => !away.HasBegun))
+                Try(() => step(rig));
+            if (!away.HasBegun)
+                return at;
+            Array.ForEach(All, log => Try(() => rig.Reopen(log)));
+            Try(() => rig.Turns.Journal.Start(salt: 3));
+            rig.AssertWhole(rig.Disk.AfterPowerLoss(CrashOutcome.Random(at)));
+
+            rig.Absence = null;
+            rig.Turns.Journal.Empty();
+            Array.ForEach(All, rig.Reopen);
+            rig.Turns.Journal.Start(salt: 4);
+            rig.Write(All);
+            rig.Write(All);
+            rig.AssertWhole(rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced));
+        }
+
+        static void Try(Action step)
+        {
+            var failure = Record.Exception(step);
+            Assert.True(
+                failure is null or IOException or WalBrokenException or WalCorruptionException { LacksAllFiles: true },
+                $"{failure}"
+            );
+        }
+    }
 
     /// <returns>The number of crash points.</returns>
     private static int CutPowerEverywhere()

@@ -29,7 +29,7 @@ internal sealed class DiskTroubles(SimulatedCluster cluster)
 
     /// <summary>Whether every copy of everything is there, or will be filled by a split.</summary>
     public static bool MayLoseData(SimulatedCluster cluster) =>
-        cluster.Machines.All(node => node.HasSoundRuns)
+        cluster.Machines.All(node => node is { HasSoundRuns: true, Absence: null })
         && cluster.Catalog.Ranges.All(range =>
             cluster.Catalog.FindSplitInto(range.Id) is not null || IsEveryVoterSound(cluster, range.Id)
         )

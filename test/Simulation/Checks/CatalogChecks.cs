@@ -136,6 +136,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
         cluster.Expect(
             Newest.IsDeleted(range)
                 || _late.Contains(replica)
+                || node.Machine.HadMissingDirectory
                 || _committed.GetValueOrDefault(range).Voters?.Contains(replica) != true,
             $"a node deletes a voter of range {range}"
         );

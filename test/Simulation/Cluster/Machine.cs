@@ -76,6 +76,12 @@ internal sealed class Machine
     /// <summary>The replicas whose files are changed or lost for good.</summary>
     public HashSet<Guid> Damaged { get; } = [];
 
+    /// <summary>What is away of its disk; null for nothing.</summary>
+    public Absence? Absence { get; set; }
+
+    /// <summary>Whether it may have found its volume without a replica, which a leader may then replace.</summary>
+    public bool HadMissingDirectory { get; set; }
+
     public static string NameOf(int place) => $"node{place + 1}";
 
     /// <summary>Null if the replica is not in memory.</summary>
@@ -91,6 +97,8 @@ internal sealed class Machine
     {
         if (IsUp)
             Kill();
+        if (Absence is { Kind: AbsenceKind.MountPoint })
+            Absence.Kind = AbsenceKind.NotFound; // a start in an empty directory makes a new node, as after a wipe
         var program = Program = new(_cluster, this, _cluster.World.NewRandom($"start {++_starts} of {Name}"));
         Trace("starts");
         Process.Died = () =>
@@ -133,6 +141,17 @@ internal sealed class Machine
     {
         LosePower();
         RestartLater();
+    }
+
+    /// <summary>Whether the faults so far explain a report of corruption.</summary>
+    public bool MayFindDamage(string report) =>
+        HadDamage || (HadMissingDirectory && report.Contains("its files are missing", StringComparison.Ordinal));
+
+    public void EndAbsence()
+    {
+        if (Absence is not null)
+            Trace($"{Absence.Directory} is back");
+        Absence = null;
     }
 
     public void Wipe() => Stop("loses its disk", _ => new());

@@ -136,6 +136,9 @@ internal sealed record Profile
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };
 
+    /// <summary>Whether data directories, or parts of them, go away and come back.</summary>
+    public bool HasAbsences { get; init; }
+
     /// <summary>Part of the file operations at which the machine stops.</summary>
     public double CrashPerFileOperation { get; init; }
 

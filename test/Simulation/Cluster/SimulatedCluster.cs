@@ -152,6 +152,7 @@ internal sealed class SimulatedCluster : IDisposable
                 machine.Clocks.WallOffset = TimeSpan.Zero; // a node whose clock is off serves nobody
             (machine.FailNextSync, machine.SlowestDisk) = (false, TimeSpan.Zero);
             machine.Disk.CapacityBytes = machine.Disk.CrashAtByte = long.MaxValue;
+            machine.EndAbsence();
             if (!machine.IsUp)
                 machine.RestartLater();
         }
@@ -309,7 +310,12 @@ internal sealed class SimulatedCluster : IDisposable
     {
         if (machine.Program.Catalog.Current is { } view && Checks.IsNew(machine, view))
             Data.Follow(Catalog);
+
+        // The checks read through the node's own files, and must see the disk as it is.
+        var volume = machine.Program.Volume;
+        volume?.IsBypassed = true;
         foreach (var range in Data.Ranges)
             range.Checks.After(machine);
+        volume?.IsBypassed = false;
     }
 }

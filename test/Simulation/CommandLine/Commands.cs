@@ -12,6 +12,7 @@ using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Transactions;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
@@ -66,6 +67,7 @@ internal static class Commands
           --regions          three regions with readers, delays and cuts between them; no scenario, joins or drains
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
           --on-disk          in every run nodes flush to tiny sorted runs; --in-memory: in none. Variants: RunFaults
+          --volumes          in every run data directories go away and come back; no scenario. Variants: JournalFaults
           --windows          in every run disks refuse to rename and delete files in use; --no-windows: in none
         """;
 
@@ -139,6 +141,7 @@ internal static class Commands
                 "--no-histories" => Take(options with { Histories = false }),
                 "--regions" => Take(options with { Regions = true }),
                 "--tiny-memory" => Take(options with { TinyMemory = true }),
+                "--volumes" => Take(options with { Volumes = true, Scenario = Scenario.None }),
                 "--windows" => Take(options with { Windows = true }),
                 "--no-windows" => Take(options with { Windows = false }),
                 "--on-disk" => Take(options with { OnDisk = true }),
@@ -173,6 +176,7 @@ internal static class Commands
                 typeof(CoordinatorFaults),
                 typeof(SplittingFaults),
                 typeof(RunFaults),
+                typeof(JournalFaults),
                 typeof(StorageFaults),
                 typeof(WriteIdFaults),
                 typeof(IdempotencyFaults),

@@ -13,6 +13,7 @@ internal sealed class EventualCluster
 {
     private readonly List<EventualNode> _nodes;
     private readonly Random _random;
+    private readonly Random _losses;
     private readonly Dictionary<string, string>? _regions;
     private int _ids;
 
@@ -24,6 +25,7 @@ internal sealed class EventualCluster
         World = world;
         Profile = profile;
         _random = world.NewRandom("cluster");
+        _losses = world.NewRandom("losses");
         Network = new SimulatedNetwork(world, answer => $"{answer}") { Faults = profile.Network };
         var perRegion = profile.Regions == 1 ? 5 : 4;
         _nodes =
@@ -237,10 +239,14 @@ internal sealed class EventualCluster
         ReplaceLost(node);
     }
 
+    /// <summary>A node loses its whole disk, or only its journal.</summary>
     public void LoseDisk(EventualNode node)
     {
         LostDisks++;
-        node.Wipe();
+        if (_losses.Next(2) == 0)
+            node.Wipe();
+        else
+            node.LoseJournal();
         node.Start();
         ReplaceLost(node);
     }

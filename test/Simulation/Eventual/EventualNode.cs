@@ -24,6 +24,8 @@ internal sealed class EventualNode
     private readonly Random _random;
     private readonly Dictionary<Guid, ReplicaStanding> _planned = [];
     private readonly HashSet<Guid> _opened = [];
+    private readonly HashSet<Guid> _forgetful = [];
+    private readonly Dictionary<Guid, Guid[]> _laterActors = [];
     private readonly List<Guid> _lost = [];
     private readonly Dictionary<Guid, EventualReplica> _replicas = [];
     private readonly Dictionary<Guid, PartitionRepair> _repairs = [];
@@ -158,6 +160,17 @@ internal sealed class EventualNode
         _opened.Clear();
         foreach (var id in _planned.Keys.ToList())
             _planned[id] = ReplicaStanding.First;
+    }
+
+    /// <summary>The replicas lose what they had not spilled.</summary>
+    public void LoseJournal()
+    {
+        Process?.Die();
+        var disk = Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced);
+        disk.Delete($"/{Journal.FileName}");
+        disk.SyncDirectory("/");
+        Disk = NewDisk(disk);
+        _forgetful.UnionWith(_opened);
     }
 
     public void Checkpoint()
@@ -343,7 +356,10 @@ internal sealed class EventualNode
         const string Path = $"/{Journal.FileName}";
         if (!Disk.FileExists(Path))
             Journal.Create(Disk, Path);
-        foreach (var tail in JournalReader.ReadTails(Disk, Path))
+        var (tails, damage) = JournalReader.Read(Disk, Path);
+        if (damage is not null)
+            throw damage;
+        foreach (var tail in tails)
         {
             using var records = tail.ToBatch();
             if (!tail.Place.TryWrite(Disk, $"/{tail.Place.Replica:N}", records))
@@ -351,7 +367,10 @@ internal sealed class EventualNode
         }
 
         Journal.EmptyFile(Disk, Path);
-        _turns = new(new(Disk, Path, TinyJournal.Draw(_random)), Schedule);
+        _turns = new(
+            new(Disk, Path, TinyJournal.Draw(_random), _ => throw new IOException("the machine has stopped")),
+            Schedule
+        );
         _turns.Journal.Start((ulong)_random.NextInt64());
     }
 
@@ -374,6 +393,8 @@ internal sealed class EventualNode
         {
             if (isGone)
                 throw new WalCorruptionException(directory, 0, "its files are gone");
+            if (_forgetful.Contains(id))
+                _laterActors[id] = [.. _laterActors.GetValueOrDefault(id, []), _cluster.NewId()];
             var options = new EventualReplicaOptions(
                 EventualCluster.Partition,
                 id,
@@ -384,6 +405,8 @@ internal sealed class EventualNode
                 _cluster.Profile.GroupCommit
             )
             {
+                HasForgotten = _forgetful.Contains(id),
+                LaterActors = _laterActors.GetValueOrDefault(id, []),
                 Idempotency = _cluster.Profile.Idempotency,
                 Runs = _runs?.Storage,
                 Turns = _turns,
@@ -392,6 +415,7 @@ internal sealed class EventualNode
             var replica = _replicas[id] = EventualReplica.Open(options, Disk, Timestamps, Schedule);
             _repairs[id] = new PartitionRepair(replica, Transport, _cluster.Options, Clock);
             _opened.Add(id);
+            _forgetful.Remove(id);
         }
     }
 

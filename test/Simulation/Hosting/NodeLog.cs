@@ -62,8 +62,8 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
 
     /// <summary>A host gives the reason of a broken replica only as text.</summary>
     private bool IsExplained(string reason) =>
-        (machine.HadDamage && Names(reason, "corruption in", "damaged runs"))
-        || (machine.HadDiskError && Names(reason, "simulated", "disk full"));
+        (machine.MayFindDamage(reason) && Names(reason, "corruption in", "damaged runs"))
+        || (machine.HadDiskError && Names(reason, "simulated", "disk full", "volume is away"));
 
     private static bool Names(string reason, params string[] causes) =>
         Array.Exists(causes, cause => reason.Contains(cause, StringComparison.Ordinal));

@@ -9,6 +9,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
 
 namespace GrainDb.Simulation.Hosting;
 
@@ -37,6 +38,7 @@ internal sealed class NodeProcess
         _health = new(Name, profile.Control, () => profile.DeadNodeTimeout);
         (Calls, Coordinators) = (new(cluster, this, random), new(cluster, this));
         var transport = new SimulatedTransport(cluster, this, random);
+        Volume = profile.HasAbsences ? new(disk, () => machine.Absence) : null;
         Node = new(
             new()
             {
@@ -60,7 +62,7 @@ internal sealed class NodeProcess
                 Time = Time,
                 DatabaseTime = agreed,
                 Clock = Timestamps,
-                Files = disk,
+                Files = Volume is null ? disk : Volume,
                 Nodes = Calls,
                 TransportOf = transport.Of,
                 Carrier = transport,
@@ -80,6 +82,9 @@ internal sealed class NodeProcess
     public Node Node { get; }
 
     public Machine Machine { get; }
+
+    /// <summary>Null in a run whose disks never go away.</summary>
+    public RemovableVolume? Volume { get; }
 
     public SimulatedProcess Process { get; }
 

@@ -49,7 +49,9 @@ internal sealed class WatchedLeaders(SimulatedCluster cluster, NodeProcess node,
             cluster.Campaigns.Add((range, node.Name, reason));
         var failure = await host.LeadAsync(descriptor, partitioning, reason);
         cluster.Expect(
-            failure?.Code != ErrorCode.Corruption || node.Machine.HadDamage || !node.Process.IsAlive,
+            failure?.Code != ErrorCode.Corruption
+                || node.Machine.MayFindDamage(failure.Detail)
+                || !node.Process.IsAlive,
             $"{node.Name} cannot lead, though its files are sound: {failure?.Detail}"
         );
         if (host.FindLeader(range) is { } leader && !cluster.Checks.HasServed(leader))

@@ -16,7 +16,7 @@ namespace GrainDb.Engine.Eventual;
 /// </code>
 /// The owner synchronizes.
 /// </summary>
-internal sealed class RequestMemory(Guid replica, IdempotencyBounds bounds)
+internal sealed class RequestMemory(Guid[] ownActors, IdempotencyBounds bounds)
 {
     private readonly IdempotencyMemory _memory = new() { RoomBytes = bounds.RoomBytes };
 
@@ -60,7 +60,7 @@ internal sealed class RequestMemory(Guid replica, IdempotencyBounds bounds)
         answer.Sized(result.Context.Span);
         answer.Bytes(result.Stamp.Answer.Span);
         _memory.Expire(logged);
-        var isSpare = !result.IsGuaranteed || (result.Dot.Actor != replica && _memory.IsFull);
+        var isSpare = !result.IsGuaranteed || (_memory.IsFull && !ownActors.Contains(result.Dot.Actor));
         _memory.Add(
             result.Stamp with
             {

@@ -603,7 +603,7 @@ public sealed partial class EventualReplica
         : null;
 
     private Dot NextDot(ReplicaBatch batch, DottedSet current) =>
-        new(Id, EventualFaults.CounterPerKey ? current.Context[Id] + 1 : batch.Next.Value);
+        new(Options.Actor, EventualFaults.CounterPerKey ? current.Context[Options.Actor] + 1 : batch.Next.Value);
 
     private MergeAnswer Merge(
         ReplicaBatch batch,

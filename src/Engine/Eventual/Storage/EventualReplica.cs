@@ -17,8 +17,8 @@ namespace GrainDb.Engine.Eventual;
 /// <para>
 /// What holds: everything readable is durable, and everything acknowledged is readable. A dot's counter is the LSN of
 /// its record, and a state is in this log before it is sent. So no dot is given twice, even if a crash tears records
-/// off, as long as no incarnation is used again after its files were lost. A context that names a dot of this replica
-/// was made after that write, so it covers all earlier writes of the key here.
+/// off, as long as no actor is used again after its records were lost. A context that names a dot of this replica
+/// was made after that write, so it covers all earlier writes of the key by that actor.
 /// </para>
 /// <para>
 /// After a crash the newest checkpoint and the records after it give the state. A record replaces what it names, so
@@ -61,7 +61,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         _log = log;
         _store = new(_gate);
         _runFiles = options.Runs is { } runs ? new(runs, files, log, _gate) : null;
-        _requests = new(options.Incarnation, options.Idempotency);
+        _requests = new([options.Incarnation, .. options.LaterActors], options.Idempotency);
         _commits = new(log, options.GroupCommit, schedule, BeginBatch, Show);
     }
 
@@ -71,7 +71,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     /// <summary>The partition.</summary>
     public RangeId Partition => Options.Partition;
 
-    /// <summary>Its identity, and the actor of its dots.</summary>
+    /// <summary>Its identity, and the first actor of its dots.</summary>
     public Guid Id => Options.Incarnation;
 
     /// <summary>What the other replicas have said of their memory.</summary>
@@ -478,8 +478,12 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         }
 
         _clock.Restore(_log.LastTimestamp);
-        if (!found)
-            WriteBeginning();
+        if (Options.HasForgotten && !EventualFaults.TrustShortLog)
+            WriteStanding(_standing with { NeedsRepair = true, RequestsSince = _clock.Now() });
+        else if (!found && _standing == ReplicaStanding.Later)
+            WriteStanding(_standing with { RequestsSince = _clock.Now() });
+        else if (!found)
+            WriteStanding(_standing); // so that the next opening does not take the replica for a new one
         MakeRoom();
     }
 
@@ -554,17 +558,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>Writes the first record, so that the next opening does not take the replica for a new one.</summary>
-    private void WriteBeginning()
+    private void WriteStanding(ReplicaStanding standing)
     {
         using var batch = new ReplicaBatch(_store, default, _applied, _clock.Now);
-        _standing =
-            Options.Beginning == ReplicaStanding.Later
-                ? Options.Beginning with
-                {
-                    RequestsSince = _clock.Now(),
-                }
-                : Options.Beginning;
+        _standing = standing;
         batch.Change(_standing);
         _log.Append(batch.Records);
         _applied = batch.Records.Last;

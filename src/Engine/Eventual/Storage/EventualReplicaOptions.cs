@@ -36,6 +36,15 @@ public sealed record EventualReplicaOptions(
     /// <summary>The guard of its node's memory.</summary>
     public MemoryGuard Memory { get; init; } = MemoryGuard.Unlimited;
 
+    /// <summary>Whether its log may have lost acknowledged records. Then its last actor must be new.</summary>
+    internal bool HasForgotten { get; init; }
+
+    /// <summary>One for each such loss, because the LSNs of lost records are used again.</summary>
+    internal IReadOnlyList<Guid> LaterActors { get; init; } = [];
+
+    /// <summary>The actor of its new dots.</summary>
+    internal Guid Actor => LaterActors is [.., var last] && !EventualFaults.KeepActor ? last : Incarnation;
+
     /// <summary>Null if the replica must keep all states in memory.</summary>
     internal RunStorage? Runs { get; init; }
 

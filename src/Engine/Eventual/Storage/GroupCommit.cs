@@ -15,6 +15,9 @@ internal interface IRecordBatch : IDisposable
 
     /// <summary>Whether further work should wait for the next batch.</summary>
     bool IsFull => Records.Bytes.Length >= FullBytes;
+
+    /// <summary>Whether the batch, and all before it, must outlive a loss of the journal.</summary>
+    bool NeedsOwnFile => false;
 }
 
 /// <summary>
@@ -140,7 +143,10 @@ internal sealed class GroupCommit<TBatch> : ITurnTaker
             try
             {
                 Evaluate();
-                if (_batch is { Records: { IsEmpty: false } records } && _log.Turns?.Takes(records.RecordBytes) == true)
+                if (
+                    _batch is { Records: { IsEmpty: false } records, NeedsOwnFile: false }
+                    && _log.Turns?.Takes(records.RecordBytes) == true
+                )
                 {
                     _log.Turns.Join(this);
                     return;

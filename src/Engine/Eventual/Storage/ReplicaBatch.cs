@@ -31,6 +31,12 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
 
     public bool IsFull => _readBytes >= MaxReadBytes || Records.Bytes.Length >= IRecordBatch.FullBytes;
 
+    /// <summary>
+    /// Whether the standing changes. A replica that has entered an epoch must never lose the tombstones before that,
+    /// because the others forget them.
+    /// </summary>
+    public bool NeedsOwnFile { get; private set; }
+
     /// <summary>The standing after the batch.</summary>
     public ReplicaStanding Standing { get; private set; } = standing;
 
@@ -101,7 +107,7 @@ internal sealed class ReplicaBatch(EventualStore store, ReplicaStanding standing
         if (to == Standing)
             return;
         Add(EventualRecordType.Standing, to.Encode());
-        Standing = to;
+        (Standing, NeedsOwnFile) = (to, true);
     }
 
     /// <summary>Notes the durable state of a key now, because applying must not wait for the disk.</summary>

@@ -29,9 +29,7 @@ internal sealed class StrandedPartitions(
             + "and each key that these may have changed. The nodes keep the old files in ranges/ID.aside-*.";
         yield return "Such a partition serves no reads until all its nodes are up.";
         if (stranded.Exists(each => each.Source is null))
-            yield return "Eventual partitions of which no replica can be read begin empty. "
-                + "An only replica that has lost just its journal keeps its older keys; "
-                + "its clients must drop the contexts that they hold.";
+            yield return "Eventual partitions of which no replica can be read begin empty.";
     }
 
     /// <summary>

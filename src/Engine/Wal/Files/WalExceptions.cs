@@ -66,6 +66,9 @@ public class WalCorruptionException : Exception
     /// <summary>The versions that a damaged block of a run had; null for other files.</summary>
     internal KeyGap? Gap { get; init; }
 
+    /// <summary>Whether the replica's directory is missing or empty. It may come back with sound files.</summary>
+    internal bool LacksAllFiles { get; init; }
+
     /// <summary>The damaged file, or the directory if a file is missing.</summary>
     public string File { get; }
 

@@ -12,6 +12,9 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
 
     public int Problems { get; private set; }
 
+    /// <summary>The last segment that <see cref="Run"/> could read; null for none.</summary>
+    public SegmentScan? Last => _scans is [.., var last] ? last.Scan : null;
+
     public void Run()
     {
         var names = fileSystem.ListFiles(directory);

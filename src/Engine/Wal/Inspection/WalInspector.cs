@@ -1,6 +1,5 @@
 using System.Globalization;
 using GrainDb.Engine.Wal.Inspection;
-using GrainDb.Engine.Wal.Journals;
 
 namespace GrainDb.Engine.Wal;
 
@@ -15,14 +14,8 @@ public static class WalInspector
     private const string RangesDirectory = "ranges";
 
     /// <summary>Prints all segments, batches, records, checkpoints and hard states.</summary>
-    public static void Inspect(IWalFileSystem fs, string dir, TextWriter output)
-    {
-        ArgumentNullException.ThrowIfNull(fs);
-        ArgumentNullException.ThrowIfNull(output);
-        foreach (var replica in Replicas(fs, dir))
-            new ReplicaInspection(fs, replica, output, details: true).Run();
-        _ = InspectJournals(fs, dir, output, details: true, _ => false);
-    }
+    public static void Inspect(IWalFileSystem fs, string dir, TextWriter output) =>
+        Run(fs, dir, output, details: true, _ => [], _ => ExpectedFiles.Unknown);
 
     /// <summary>
     /// Checks at least what a recovery checks, and prints one line for each replica and each problem.
@@ -31,45 +24,76 @@ public static class WalInspector
     /// The number of problems; 0 if every replica would start. Torn tails are printed, but do not count.
     /// </returns>
     public static int Verify(IWalFileSystem fs, string dir, TextWriter output) =>
-        Verify(fs, dir, output, _ => [], _ => false);
+        Run(fs, dir, output, details: false, _ => [], _ => ExpectedFiles.Unknown);
 
-    /// <summary>The same, with further checks of each replica's directory and each node's.</summary>
-    internal static int Verify(
+    /// <summary>Inspects or verifies, with further checks of each replica's directory and each node's.</summary>
+    internal static int Run(
         IWalFileSystem fs,
         string dir,
         TextWriter output,
+        bool details,
         Func<string, IEnumerable<WalCorruptionException>> findDamage,
-        Func<string, bool> needsJournal
+        Func<string, ExpectedFiles> expectedOf
     )
     {
         ArgumentNullException.ThrowIfNull(fs);
         ArgumentNullException.ThrowIfNull(output);
-        var problems = 0;
+        var (problems, nodes) = (0, Nodes(fs, dir));
         foreach (var replica in Replicas(fs, dir))
         {
-            var inspection = new ReplicaInspection(fs, replica, output, details: false);
+            var inspection = new ReplicaInspection(fs, replica, output, details);
             foreach (var damage in findDamage(replica))
                 inspection.Problem(damage.File, damage.Offset, damage.Reason);
             inspection.Run();
             problems += inspection.Problems;
+            if (nodes is [] && inspection.Last is { Closed: false } last)
+                problems += InspectTail(replica, last);
         }
 
-        problems += InspectJournals(fs, dir, output, details: false, needsJournal);
-        output.WriteLine(problems == 0 ? "no problems" : problems.ToString(CultureInfo.InvariantCulture) + " problems");
+        problems += nodes.Sum(InspectNode);
+        if (!details)
+            output.WriteLine(
+                problems == 0 ? "no problems" : problems.ToString(CultureInfo.InvariantCulture) + " problems"
+            );
         return problems;
+
+        int InspectTail(string replica, SegmentScan last)
+        {
+            var journal = NodeAround(replica) is { } node
+                ? new JournalInspection(fs, node, expectedOf(node), output, details)
+                : null;
+            journal?.OfReplica(replica, last);
+            if (journal is not { HasJournal: true })
+                output.WriteLine(
+                    $"note {replica}: it was not closed, and no journal was read; that may have further records"
+                );
+            return journal?.Problems ?? 0;
+        }
+
+        int InspectNode(string node)
+        {
+            var expected = expectedOf(node);
+            var missing = expected
+                .Opened.Select(range => Path.Combine(node, RangesDirectory, range.ToString()))
+                .Where(replica => !fs.DirectoryExists(replica) || fs.ListFiles(replica) is [])
+                .ToList();
+            foreach (var replica in missing)
+                output.WriteLine(
+                    $"problem {replica} offset 0: the manifest lists this replica, but its files are missing"
+                );
+            var journal = new JournalInspection(fs, node, expected, output, details);
+            journal.OfNode();
+            return missing.Count + journal.Problems;
+        }
     }
 
-    /// <summary>Nodes before 0.4.0 have no journal.</summary>
-    private static int InspectJournals(
-        IWalFileSystem fs,
-        string directory,
-        TextWriter output,
-        bool details,
-        Func<string, bool> needsJournal
-    ) =>
-        Nodes(fs, directory)
-            .Where(node => fs.FileExists(Path.Combine(node, Journal.FileName)) || needsJournal(node))
-            .Sum(node => JournalInspection.Run(fs, Path.Combine(node, Journal.FileName), output, details));
+    /// <summary>Null if the directory of a replica was taken out of its node's.</summary>
+    private static string? NodeAround(string replica)
+    {
+        var rooted = Path.IsPathRooted(replica) ? replica : Path.GetFullPath(replica);
+        var ranges = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(rooted));
+        return Path.GetFileName(ranges) == RangesDirectory ? Path.GetDirectoryName(ranges) : null;
+    }
 
     private static IEnumerable<string> Replicas(IWalFileSystem fs, string directory) =>
         Nodes(fs, directory) is [_, ..] nodes
@@ -86,7 +110,7 @@ public static class WalInspector
             : [directory];
 
     /// <summary>A process with several nodes has one data directory for each node.</summary>
-    private static List<string> Nodes(IWalFileSystem fs, string directory)
+    internal static List<string> Nodes(IWalFileSystem fs, string directory)
     {
         if (!fs.DirectoryExists(directory))
             throw new DirectoryNotFoundException($"{directory} does not exist");

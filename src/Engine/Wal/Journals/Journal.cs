@@ -5,12 +5,17 @@ namespace GrainDb.Engine.Wal.Journals;
 /// alternating laps. See docs/protocols/turns.md.
 /// <para>
 /// What holds: a log's segments and its last tail here, unless a mark follows that, are the whole log. A lap becomes
-/// void only after its tails are spilled. The current lap has room for a mark of each log. A journal that refuses a
-/// frame only costs speed, because each log can still write to its own file.
+/// void only after its tails are spilled or parked. The current lap has room for a mark of each log. A journal that
+/// refuses a frame only costs speed, because each log can still write to its own file.
 /// </para>
 /// Thread-safe. All methods block.
 /// </summary>
-internal sealed class Journal(IWalFileSystem files, string path, JournalSizes sizes) : IDisposable
+/// <param name="files">The files.</param>
+/// <param name="path">Its file.</param>
+/// <param name="sizes">Its bounds.</param>
+/// <param name="park">Makes a tail durable that its segment does not take, or throws.</param>
+internal sealed class Journal(IWalFileSystem files, string path, JournalSizes sizes, Action<JournalTail> park)
+    : IDisposable
 {
     public const string FileName = "journal";
 
@@ -50,7 +55,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     /// <summary>Whether <see cref="EndPreviousLap"/> must run before the current lap is full.</summary>
     public bool HasPreviousLap => _previousBytes > 0;
 
-    /// <summary>Durably empties a journal whose tails are all in their segments. Needs no disk space.</summary>
+    /// <summary>Durably empties a journal whose tails are all durable elsewhere. Needs no disk space.</summary>
     public static void EmptyFile(IWalFileSystem files, string path)
     {
         using var file = files.Open(path);
@@ -80,7 +85,6 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     /// </summary>
     /// <param name="salt">Random.</param>
     /// <exception cref="IOException">The journal stays closed.</exception>
-    /// <exception cref="WalBrokenException">The same, because a tail cannot be spilled.</exception>
     public void Start(ulong salt)
     {
         lock (_upkeep)
@@ -122,17 +126,17 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     }
 
     /// <summary>
-    /// Spills a replica's tail, and durably makes its entries void. This must precede each opening, truncation and
-    /// replacement of its log, or a replay would write over what followed. The log must take no batch meanwhile.
+    /// Spills or parks a replica's tail, and durably makes its entries void. This must precede each opening,
+    /// truncation and replacement of its log, or a replay would write over what followed. The log must take no batch
+    /// meanwhile.
     /// </summary>
     /// <exception cref="IOException">The entries may still count.</exception>
-    /// <exception cref="WalBrokenException">The same, because a tail cannot be spilled.</exception>
     public void Release(Guid replica)
     {
         WriteAheadLog? log;
         lock (_writing)
             log = _logs.GetValueOrDefault(replica).Log;
-        log?.Spill();
+        log?.SpillOrPark(park);
         while (log is not null && !JournalFaults.TruncateBeforeMark && !TryMark(replica))
             Empty();
     }
@@ -186,7 +190,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
         {
             if (_state is State.Empty or State.Disposed)
                 return;
-            SpillAll(); // a log that cannot spill must leave the journal open for the marks of the others
+            SpillAll(); // a tail that cannot be parked must leave the journal open for the marks of the others
             Stop(State.Stopped);
             SpillAll();
             try
@@ -271,14 +275,14 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
         WriteAheadLog[] logs;
         lock (_writing)
             logs = [.. _logs.Values.Select(each => each.Log)];
-        WalBrokenException? failure = null;
+        IOException? failure = null;
         foreach (var log in logs)
         {
             try
             {
-                log.Spill();
+                log.SpillOrPark(park);
             }
-            catch (WalBrokenException exception)
+            catch (IOException exception)
             {
                 failure = exception;
             }

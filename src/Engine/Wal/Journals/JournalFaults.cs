@@ -12,6 +12,8 @@ internal static class JournalFaults
         AnswerBeforeFlush = new(),
         // A lap is given up for overwriting before its tails are spilled.
         OverwriteBeforeSpill = new(),
+        // A closed log drops its tail if it cannot see the segment, as if its replica had been deleted.
+        DropUnseenTail = new(),
         // A log is truncated or replaced without a mark in the journal.
         TruncateBeforeMark = new();
 }

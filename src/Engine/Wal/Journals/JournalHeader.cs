@@ -25,15 +25,15 @@ internal readonly record struct JournalHeader(int LapBytes, ulong Salt)
 
     public long FileBytes => Bytes + (2L * LapBytes);
 
-    /// <summary>Returns null if the journal is empty.</summary>
-    /// <exception cref="WalCorruptionException">The header is damaged.</exception>
-    public static JournalHeader? Decode(ReadOnlySpan<byte> source, string path)
+    public static bool IsEmpty(ReadOnlySpan<byte> source) =>
+        source.Length >= Bytes && source.StartsWith(Start) && source[StateOffset] == Empty;
+
+    public static JournalHeader Decode(ReadOnlySpan<byte> source, out bool isSound)
     {
-        var state = source.Length >= Bytes && source.StartsWith(Start) ? source[StateOffset] : 0;
-        if (state == Empty)
-            return null;
-        if (state != InUse || BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) != Crc(source))
-            throw new WalCorruptionException(path, 0, "the journal's header is damaged");
+        isSound =
+            source.StartsWith(Start)
+            && source[StateOffset] == InUse
+            && BinaryPrimitives.ReadUInt32LittleEndian(source[CrcOffset..]) == Crc(source);
         return new(
             BinaryPrimitives.ReadInt32LittleEndian(source[12..]),
             BinaryPrimitives.ReadUInt64LittleEndian(source[16..])

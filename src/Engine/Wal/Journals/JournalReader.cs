@@ -1,16 +1,9 @@
 namespace GrainDb.Engine.Wal.Journals;
 
-/// <summary>The last tail of a replica, as the journal has it. It may have been spilled.</summary>
-internal sealed record JournalTail(TailPlace Place, List<ReadOnlyMemory<byte>> Batches)
-{
-    public WalBatch ToBatch()
-    {
-        var records = new WalBatch();
-        foreach (var batch in Batches)
-            records.AddChecked(batch.Span);
-        return records;
-    }
-}
+/// <summary>What a journal has.</summary>
+/// <param name="Tails">The last tail of each replica; after damage, of the frames before that.</param>
+/// <param name="Damage">Why durable frames may be lost; null if none is.</param>
+internal sealed record JournalContent(List<JournalTail> Tails, WalCorruptionException? Damage);
 
 /// <summary>
 /// Reads a journal, and changes nothing. A frame is written only after the one before is durable. So damage before a
@@ -18,22 +11,32 @@ internal sealed record JournalTail(TailPlace Place, List<ReadOnlyMemory<byte>> B
 /// </summary>
 internal static class JournalReader
 {
-    /// <exception cref="WalCorruptionException">The journal is missing, or has lost a durable frame.</exception>
-    public static List<JournalTail> ReadTails(IWalFileSystem files, string path)
+    /// <summary>Far above the size of any journal. A damaged header must not decide how much is read.</summary>
+    private const int MaxFileBytes = 64 << 20;
+
+    public static JournalContent Read(IWalFileSystem files, string path)
     {
         if (!files.FileExists(path))
-            throw new WalCorruptionException(path, 0, "the journal is missing");
+            return new([], new(path, 0, "the journal is missing"));
         using var file = files.OpenRead(path);
-        var bytes = new byte[JournalHeader.Bytes];
-        if (JournalHeader.Decode(bytes.AsSpan(0, file.Read(0, bytes)), path) is not { } header)
-            return [];
-        if (file.Length < header.FileBytes || file.Read(0, bytes = new byte[header.FileBytes]) < bytes.Length)
-            throw new WalCorruptionException(path, file.Length, "the journal is truncated");
+        var bytes = new byte[Math.Clamp(file.Length, JournalHeader.Bytes, MaxFileBytes)];
+        var length = file.Read(0, bytes);
+        if (JournalHeader.IsEmpty(bytes.AsSpan(0, length)))
+            return new([], Damage: null);
 
+        // Frames have their own checksums, so the fields of a damaged header are worth a try.
+        var header = JournalHeader.Decode(bytes, out var isSound);
         var tails = new Dictionary<Guid, JournalTail>();
-        foreach (var (offset, frame) in FindLive(FindFrames(bytes, header.Salt), header, path))
+        var live = FindLive(FindFrames(bytes, header.Salt), header, out var gap);
+        foreach (var (offset, frame) in live)
             Apply(bytes.AsMemory(offset + FrameHeader.Bytes, frame.EntryBytes), tails);
-        return [.. tails.Values.OrderBy(tail => tail.Place.Range.Value)];
+        return new(
+            [.. tails.Values.OrderBy(tail => tail.Place.Range.Value)],
+            !isSound ? new(path, 0, "the journal's header is damaged")
+                : length < header.FileBytes ? new(path, length, "the journal is truncated")
+                : gap is { } at ? new(path, at, "a frame is damaged, and a later one is sound")
+                : null
+        );
     }
 
     private static List<Found> FindFrames(byte[] bytes, ulong salt)
@@ -51,25 +54,31 @@ internal static class JournalReader
         return found;
     }
 
-    /// <summary>The frames of the newest lap, after those of the lap before unless that is void.</summary>
-    private static List<Found> FindLive(List<Found> all, JournalHeader header, string path)
+    /// <summary>
+    /// The frames of the newest lap, after those of the lap before unless that is void. They end at the first gap.
+    /// </summary>
+    private static List<Found> FindLive(List<Found> all, JournalHeader header, out int? gap)
     {
+        List<Found> live = [];
+        gap = null;
         if (all is [])
-            return all;
+            return live;
         var (at, last) = all.MaxBy(each => (each.Frame.Lap, each.Offset));
-        var newest = Lap(last.Lap, at + last.FrameBytes);
-        return last.PreviousBytes == 0
-            ? newest
-            : [.. Lap(last.Lap - 1, header.OffsetOf(last.Lap - 1) + last.PreviousBytes), .. newest];
+        if (last.PreviousBytes > 0)
+            gap = AddUntilGap(last.Lap - 1, header.OffsetOf(last.Lap - 1) + last.PreviousBytes);
+        gap ??= AddUntilGap(last.Lap, at + last.FrameBytes);
+        return live;
 
-        List<Found> Lap(ulong lap, int end)
+        int? AddUntilGap(ulong lap, int end)
         {
-            var (frames, offset) = (all.FindAll(each => each.Frame.Lap == lap), header.OffsetOf(lap));
-            foreach (var each in frames.TakeWhile(each => each.Offset == offset))
+            var offset = header.OffsetOf(lap);
+            foreach (var each in all.Where(each => each.Frame.Lap == lap).TakeWhile(each => each.Offset == offset))
+            {
+                live.Add(each);
                 offset += each.Frame.FrameBytes;
-            return offset == end
-                ? frames
-                : throw new WalCorruptionException(path, offset, "a frame is damaged, and a later one is sound");
+            }
+
+            return offset == end ? null : offset;
         }
     }
 

@@ -15,19 +15,17 @@ internal readonly record struct TailPlace(RangeId Range, Guid Replica, Lsn Segme
     /// after a spill that was torn or whose sync failed.
     /// </summary>
     /// <returns>False if the log has lost the segment.</returns>
+    /// <exception cref="IOException">Also if the directory is missing.</exception>
     public bool TryWrite(IWalFileSystem files, string directory, WalBatch records)
     {
         var name = WalFileNames.Segment(Segment);
-        var path = Path.Combine(directory, name);
-        if (!files.FileExists(path))
-        {
-            // A log deletes a segment only when a later one follows it.
-            return files.DirectoryExists(directory)
-                && LogRecovery.SegmentNames(files.ListFiles(directory)) is [.., var last]
-                && string.CompareOrdinal(last, name) > 0;
-        }
+        var names = LogRecovery.SegmentNames(files.ListFiles(directory));
 
-        using var file = files.Open(path);
+        // A log deletes a segment only when a later one follows it, and after the spill.
+        if (!names.Contains(name))
+            return names is [.., var last] && string.CompareOrdinal(last, name) > 0;
+
+        using var file = files.Open(Path.Combine(directory, name));
         Span<byte> first = stackalloc byte[SegmentHeader.Bytes];
         if (
             !SegmentHeader.TryDecode(first[..file.Read(0, first)], out var header, out _)
@@ -38,6 +36,13 @@ internal readonly record struct TailPlace(RangeId Range, Guid Replica, Lsn Segme
         file.SyncData();
         return true;
     }
+
+    /// <summary>Whether a log ends just where these records begin, in their epoch.</summary>
+    public bool IsEndOf(SegmentScan last, WalBatch records) =>
+        last is { Closed: false, Sealed: false, LaterFrame: null }
+        && (last.Header.Incarnation, last.Header.FirstLsn, (long)last.End) == (Replica, Segment, Offset)
+        && last.LastLsn.Next == WalRecordCodec.LsnOf(records.Bytes.Span)
+        && last.LastEpoch == WalRecordCodec.EpochOf(records.Bytes.Span);
 
     /// <summary>
     /// A sound spill with more records; null if there is none. Damage to the journal's last frame looks like a torn

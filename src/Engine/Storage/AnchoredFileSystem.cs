@@ -1,0 +1,73 @@
+using GrainDb.Engine.Wal;
+
+namespace GrainDb.Engine.Storage;
+
+/// <summary>
+/// Tells a volume that is away from files that are gone. A lost mount leaves nothing, or an empty directory, in which
+/// each file is "not found" and new ones can be made. So while the node's anchor cannot be found, no file counts as
+/// missing or deleted, and none is created: these calls fail as after an I/O error.
+/// </summary>
+internal sealed class AnchoredFileSystem(IWalFileSystem inner) : IWalFileSystem
+{
+    private const int NoSuchFile = 2;
+
+    /// <summary>A file that the volume always has; null until it exists.</summary>
+    public string? Anchor { get; set; }
+
+    // The volume may have come back between the first look and the anchor, so these look again.
+    public bool DirectoryExists(string path) => inner.DirectoryExists(path) || Present().DirectoryExists(path);
+
+    public bool FileExists(string path) => inner.FileExists(path) || Present().FileExists(path);
+
+    public IReadOnlyList<string> ListFiles(string directory) =>
+        inner.ListFiles(directory) is [_, ..] names ? names : Present().ListFiles(directory);
+
+    public IReadOnlyList<string> ListDirectories(string directory) =>
+        inner.ListDirectories(directory) is [_, ..] names ? names : Present().ListDirectories(directory);
+
+    public IWalFile Open(string path) => Open(path, static (files, name) => files.Open(name));
+
+    public IWalFile OpenRead(string path) => Open(path, static (files, name) => files.OpenRead(name));
+
+    public IWalFile Create(string path) => Present().Create(path);
+
+    public void CreateDirectory(string path) => Present().CreateDirectory(path);
+
+    public void DeleteDirectory(string path) => inner.DeleteDirectory(path);
+
+    /// <summary>Each durable change of a name ends here. So none counts that was made in the volume's place.</summary>
+    public void SyncDirectory(string path)
+    {
+        Present().SyncDirectory(path);
+        _ = Present();
+    }
+
+    public void Delete(string path) => Present().Delete(path);
+
+    bool IWalFileSystem.TryDelete(string path) => Present().TryDelete(path);
+
+    public void Link(string from, string to) => inner.Link(from, to);
+
+    public void Rename(string from, string to) => inner.Rename(from, to);
+
+    public long FreeBytes(string directory) => inner.FreeBytes(directory);
+
+    public IDisposable? TryLockDirectory(string directory) => inner.TryLockDirectory(directory);
+
+    private IWalFile Open(string path, Func<IWalFileSystem, string, IWalFile> open)
+    {
+        try
+        {
+            return open(inner, path);
+        }
+        catch (FileNotFoundException)
+        {
+            return open(Present(), path);
+        }
+    }
+
+    private IWalFileSystem Present() =>
+        Anchor is null || inner.FileExists(Anchor)
+            ? inner
+            : throw new WalIOException("stat", Anchor, NoSuchFile, "the data volume is away");
+}
