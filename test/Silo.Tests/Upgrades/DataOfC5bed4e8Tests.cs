@@ -1,65 +1,13 @@
-using System.Net;
-using System.Text.Json.Nodes;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
 
-/// <summary>This release added runs, leases, and the rows of the providers for Orleans.</summary>
-[Collection(nameof(SharedReleaseData))]
-public sealed class DataOfC5bed4e8Tests(ReleaseData data) : LaterReleaseDataTests(data)
+public sealed class DataOfC5bed4e8Tests(DataOfC5bed4e8Tests.Written data)
+    : ReleaseWithRunsTests(data),
+        IClassFixture<DataOfC5bed4e8Tests.Written>
 {
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    [Fact]
-    public void The_archive_has_runs()
-    {
-        using var unopened = new ReleaseArchive("c5bed4e8");
-        Assert.NotEmpty(Directory.GetFiles(unopened["data"], "*.run", SearchOption.AllDirectories));
-    }
-
-    [Theory]
-    [InlineData("checkpointed")]
-    [InlineData("logged")]
-    public Task A_lease_still_holds_its_keys(string keyspace) =>
-        Data.Server.AssertLeaseHoldsItsKeysAsync(keyspace, Data.Archive.Text($"{keyspace}.lease"));
-
-    [Theory]
-    [InlineData("checkpointed")]
-    [InlineData("logged")]
-    public async Task A_lease_that_has_ended_stays_ended(string keyspace) =>
-        Assert.Equal(410, (await Data.ReadAsync($"/v1/leases/{Data.Archive.Text($"{keyspace}.ended")}")).Status);
-
     [LongFact]
-    public async Task A_silo_goes_on_with_the_states_reminders_and_events_of_the_release()
-    {
-        var url = $"http://127.0.0.1:{TestPorts.Take()}";
-        await using var silo = GrainDbProcess.StartThrough(
-            [Path.Combine(Repository.Root, "test/Tools/OrleansApp/bin/Debug/net10.0/GrainDb.OrleansApp")],
-            Data.Archive["."],
-            new Dictionary<string, string>(),
-            [
-                "Provider=graindb",
-                "Faults=true",
-                $"Connection={Data.Server.Urls[Data.Server.Node]};Key={Data.Archive.AdminKey};Timeout=60",
-                $"SiloPort={TestPorts.Take()}",
-                $"Urls={url}",
-            ]
-        );
-        await silo.AnswersAsync($"{url}/ready", HttpStatusCode.OK, Token);
+    public Task A_silo_goes_on_with_the_states_reminders_and_events_of_the_release() => AssertSiloGoesOnAsync();
 
-        Assert.Equal("[7]", (await AskAsync("counters/reminded"))["operations"]!.ToJsonString());
-        await UntilAsync("listeners/waiting", tally => tally["operations"]!.ToJsonString() == "[8]");
-        await UntilAsync("counters/reminded", tally => (int)tally["reminders"]! > 0);
-
-        async Task<JsonNode> AskAsync(string path) =>
-            JsonNode.Parse(await silo.AnswersAsync($"{url}/{path}", HttpStatusCode.OK, Token))!;
-
-        async Task UntilAsync(string path, Func<JsonNode, bool> holds)
-        {
-            using var limit = new CancellationTokenSource(Hanging.Limit);
-            using var turns = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-            while (!holds(await AskAsync(path)))
-                await turns.WaitForNextTickAsync(limit.Token);
-        }
-    }
+    public sealed class Written() : ReleaseData("c5bed4e8");
 }

@@ -14,6 +14,7 @@ public sealed class PublicCSharpTests
     [InlineData("1969709")]
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
+    [InlineData("6d7058cc")]
     public void The_public_CSharp_of_a_release_is_still_there(string release)
     {
         var listing = Path.Combine(Repository.Root, "test", "Silo.Tests", "Upgrades", $"{release}.csharp.txt");

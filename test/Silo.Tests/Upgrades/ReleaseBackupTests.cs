@@ -10,6 +10,7 @@ public sealed class ReleaseBackupTests
     [Theory]
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
+    [InlineData("6d7058cc")]
     public async Task Both_are_whole(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -23,6 +24,7 @@ public sealed class ReleaseBackupTests
     [LongTheory]
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
+    [InlineData("6d7058cc")]
     public async Task Restored_they_answer_as_the_release_did(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -34,6 +36,8 @@ public sealed class ReleaseBackupTests
         await server.AssertAnswersAsync(Restored(archive, "answers.jsonl"));
         foreach (var lease in Directory.GetFiles(archive["."], "*.lease"))
             await server.AssertLeaseHoldsItsKeysAsync(Path.GetFileNameWithoutExtension(lease), archive.Text(lease));
+        if (release is not ("5468e57a" or "c5bed4e8"))
+            await server.AssertIndexGoesOnAsync();
 
         await server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/shop?confirm=shop", "");
         await RunAsync(archive, ["restore", "full", "--keyspace", "shop", .. at]);

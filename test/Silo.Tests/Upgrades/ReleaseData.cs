@@ -8,9 +8,11 @@ public class ReleaseData : IAsyncLifetime
     private ReleaseServer? _server;
 
     public ReleaseData()
-        : this("c5bed4e8") { }
+        : this("6d7058cc") { }
 
-    protected ReleaseData(string release) => Archive = new ReleaseArchive(release);
+    protected ReleaseData(string release) => (Release, Archive) = (release, new ReleaseArchive(release));
+
+    internal string Release { get; }
 
     internal ReleaseArchive Archive { get; }
 

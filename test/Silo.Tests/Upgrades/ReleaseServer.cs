@@ -116,6 +116,28 @@ internal sealed class ReleaseServer : IAsyncDisposable
             Assert.Equal(404, (await ReadAsync($"/v1/kv/{keyspace}/{key}")).Status);
     }
 
+    /// <summary>The index of <c>write_index</c> has its entries, and takes another. An order needs an index.</summary>
+    public async Task AssertIndexGoesOnAsync()
+    {
+        // A restore builds it anew.
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        const string Index = "/v1/keyspaces/indexed/indexes/by-total";
+        while ((await ReadAsync(Index)).Json().GetProperty("state").GetString() != "ready")
+            await looks.WaitForNextTickAsync(limit.Token);
+
+        await SendAsync(HttpMethod.Put, "/v1/kv/indexed/today", """{"customer":"ada","total":10}""");
+        var found = await SendAsync(
+            HttpMethod.Post,
+            "/v1/query/indexed",
+            """{"where":{"path":"$.customer","eq":"ada"},"orderBy":{"path":"$.total"}}"""
+        );
+        Assert.Equal(
+            ["refund", "late", "today", "large", "changed"],
+            found.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())
+        );
+    }
+
     /// <summary>Sends a request that must succeed; the result is its answer, which is JSON or nothing.</summary>
     public async Task<JsonElement> SendAsync(
         HttpMethod method,

@@ -11,6 +11,7 @@
 #               RELEASE-backup.tar.gz       a full and an incremental backup of that, if the release has backups
 #   membership  RELEASE-membership.tar.gz   four killed nodes in two regions, with the cluster's own membership
 #   regions     RELEASE-regions.tar.gz      an embedded database of three regions, after a forced failover
+#   journal     RELEASE-journal.tar.gz      three killed nodes whose last writes are only in their journals
 #
 # In an archive, `answers.jsonl` is what the release answered to reads, and `written-at` when that was. All API keys,
 # certificates and private keys in it were made for it, and protect nothing. Nodes write the name of their host down:
@@ -38,6 +39,9 @@ is_first_release() { [ "$release" = 1969709 ]; }
 
 # Runs, leases and the providers for Orleans came with c5bed4e8.
 has_runs() { ! is_first_release && [ "$release" != 5468e57a ]; }
+
+# Indexes, journaled grains and the journal came with 6d7058cc.
+has_indexes() { has_runs && [ "$release" != c5bed4e8 ]; }
 
 # Requests and verbs go to this node from here on.
 ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
@@ -247,13 +251,18 @@ write_runs() {
     for key in 100 150 250 299 300 399; do kept+=("/v1/kv/many/key-$key" "/v1/history/many/key-$key"); done
 }
 
-# A state, a reminder, a silo that has left, a subscription, and an event that was not delivered.
-write_rows_of_providers() {
-    local app=http://127.0.0.1:$((port + 41)) heard=/v1/kv/orleans-state/default/listener/waiting/heard
-    "${ORLEANS_APP:?}" Provider=graindb "Connection=$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY" Faults=true "Urls=$app" \
-        SiloPort=$((port + 42)) >app.log 2>&1 &
+app=http://127.0.0.1:$((port + 41))
+start_app() { # setting...
+    "${ORLEANS_APP:?}" Provider=graindb "Connection=$GRAINDB_ENDPOINT;Key=$GRAINDB_KEY" "Urls=$app" \
+        SiloPort=$((port + 42)) "$@" >app.log 2>&1 &
     pids[app]=$!
     await curl -sf "$app/ready"
+}
+
+# A state, a reminder, a silo that has left, a subscription, and an event that was not delivered.
+write_rows_of_providers() {
+    local heard=/v1/kv/orleans-state/default/listener/waiting/heard
+    start_app Faults=true
     curl -sf -X POST "$app/counters/reminded/7?publish=true" "$app/counters/reminded/reminder" || fail "the first count"
     await answers '/v1/kv/orleans-state?prefix=default/listener/' '.items | length == 1'
 
@@ -264,6 +273,36 @@ write_rows_of_providers() {
     send 204 DELETE $heard
     await answers /v1/kv/orleans-streams '.items | map(select(.key | contains("/claims/") | not)) | length == 1'
     kept+=(/v1/kv/orleans-{state,reminders,members,streams})
+}
+
+# A journaled grain with a snapshot, and an event after it.
+write_events() {
+    start_app Events=true SnapshotEvery=3 Orleans:ServiceId=events Orleans:ClusterId=events
+    curl -sf -o answer -X POST "$app/accounts/ada/5?times=3" || fail "the first deposits"
+    await answers /v1/kv/orleans-events 'any(.items[]; .key | endswith("/snapshot"))'
+    curl -sf -o answer -X POST "$app/accounts/ada/7?times=1" || fail "the last deposit"
+    end TERM app
+    kept+=(/v1/kv/orleans-events)
+}
+
+put_order() { json "$1" PUT "/v1/kv/indexed/$2" "{\"customer\":\"$3\",\"total\":$4}"; } # status key customer total
+
+write_index() {
+    json 201 PUT /v1/keyspaces/indexed '{"splitKeys":["m"],"retention":"365d"}'
+    put_order 201 refund ada -2.5
+    put_order 201 large ada 100
+    put_order 201 changed ada 1
+    put_order 201 deleted ada 2
+    put_order 201 other grace 3
+    json 201 PUT /v1/keyspaces/indexed/indexes/by-total '{"fields":[{"path":"$.customer"},{"path":"$.total"}]}'
+    await answers /v1/keyspaces/indexed/indexes/by-total '.state == "ready"'
+    kept+=(/v1/kv/indexed)
+}
+
+change_indexed_keys() {
+    put_order 201 late ada 9.9
+    put_order 200 changed ada 1000
+    send 204 DELETE /v1/kv/indexed/deleted
 }
 
 everything() {
@@ -302,6 +341,7 @@ everything() {
 
     write_keys
     write_sagas
+    if has_indexes; then write_index; fi
     if ! is_first_release; then
         "$graindb" backup --to full
         note full.jsonl /v1/kv/shop /v1/history/shop/greeting
@@ -312,6 +352,7 @@ everything() {
         write_rows_of_providers
         write_runs
     fi
+    if has_indexes; then write_events; fi
     json 202 POST /v1/admin/checkpoint ''
 
     # After the checkpoints, in the logs alone.
@@ -327,6 +368,7 @@ everything() {
         others+=(/v1/admin/keys /v1/admin/audit /v1/whoami)
     fi
     if has_runs; then write_leases logged; fi
+    if has_indexes; then change_indexed_keys; fi
 
     # Without node3: hints for it, siblings, a value that lost, a log that is behind.
     end KILL node3
@@ -439,7 +481,32 @@ regions() {
     pack -regions answers.jsonl --exclude=data/cluster data
 }
 
+journal() {
+    local keyspace value='only in the journal'
+    start embedded --http "http://127.0.0.1:$port"
+    await_ready embedded 3
+    ask_node 0
+    json 201 PUT /v1/keyspaces/strong '{"partitions":1,"retention":"365d"}'
+    json 201 PUT /v1/keyspaces/eventual '{"family":"eventual","partitions":1}'
+    for keyspace in strong eventual; do
+        text 201 PUT "/v1/kv/$keyspace/first?consistency=all" 'a first batch goes to its own file'
+        text 201 PUT "/v1/kv/$keyspace/deleted?consistency=all" 'until the next lap'
+    done
+    await has_spilled 'until the next lap'
+
+    for keyspace in strong eventual; do
+        text 201 PUT "/v1/kv/$keyspace/new?consistency=all" "$value"
+        send 204 DELETE "/v1/kv/$keyspace/deleted?consistency=all"
+    done
+    note answers.jsonl /v1/kv/{strong,eventual}/{first,new,deleted}
+    end KILL embedded
+    ! grep -rlF --exclude=journal "$value" data || fail "a lap ended before the kill; run this again"
+    pack -journal answers.jsonl --exclude=data/cluster data
+}
+
+has_spilled() { [ "$(grep -rlF --include='wal-*' "$1" data | wc -l)" -ge 6 ]; } # value: in two ranges of three nodes
+
 case $kind in
-    everything | membership | regions) "$kind" ;;
-    *) echo "write-data.sh: $kind: must be everything, membership or regions" >&2 && exit 2 ;;
+    everything | membership | regions | journal) "$kind" ;;
+    *) echo "write-data.sh: $kind: must be everything, membership, regions or journal" >&2 && exit 2 ;;
 esac
