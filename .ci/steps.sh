@@ -108,7 +108,7 @@ execute() {
     processor=$(processor_seconds) code=0 hung=
     mkdir -p "$GRAINDB_TEST_JOURNAL"
     set -m # a process group of its own
-    "$@" >"$log" 2>&1 </dev/null &
+    "$@" >"$log" 2>&1 </dev/null 8>&- & # a process that outlives the run must not keep the lock of .ci/long
     job=$! group=$!
     set +m
     while kill -0 "$job" 2>/dev/null; do
@@ -165,7 +165,7 @@ conclude() { # name passed failed what-failed
         return 0
     fi
     say "FAIL  $name: $good passed, $bad failed ($took, exit code $code)"
-    without_long_tests | tail -n 200 | sed 's/^/      /'
+    tail -n 200 "$log" | sed 's/^/      /'
     if [ -n "$hung" ]; then failures+=("  $name $hung"); else failures+=("$4"); fi
     return 1
 }
@@ -176,16 +176,7 @@ summary_of() { # label: the number of `label: N` in the summary of a test run, o
     printf '%d' "${number:-0}"
 }
 
-# The log without the tests that were skipped because they belong to .ci/long (Effort.SkipReason).
-without_long_tests() {
-    awk '
-        held != "" { if (/runs in \.ci\/long/) hidden = 1; else print held; held = "" }
-        /^[^ ]/ { hidden = 0 }
-        /^skipped / { held = $0; next }
-        !hidden' "$log"
-}
-
-skipped_tests() { without_long_tests | awk '/^skipped / { name = $2; getline; print name ":" $0 }'; }
+skipped_tests() { awk '/^skipped / { name = $2; getline; print name ":" $0 }' "$log"; }
 
 # The failed tests of a run, each as its name and the first lines of its message.
 failed_tests() {

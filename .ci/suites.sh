@@ -3,16 +3,18 @@
 
 suite_names() { awk '/^[a-z]/ { print $1 }' .ci/suites; }
 
-values_of() { # suite kind: one value a line
+lines_of() { # suite kind: what follows the kind in each of its lines
     awk -v suite="$1" -v kind="$2" '
         /^[a-z]/ { inside = $1 == suite }
-        inside && /^ / && $1 == kind { for (i = 2; i <= NF; i++) print $i }' .ci/suites
+        inside && /^ / && $1 == kind { $1 = ""; print substr($0, 2) }' .ci/suites
 }
+
+values_of() { lines_of "$@" | tr ' ' '\n'; } # suite kind: one value a line
 
 # A class with one of these tries more cases in the long form, or other ones: Effort, and the properties of CsCheck.
 varies='\bEffort\.|\.Sample(Async)?\('
 
-# long_files PATH...: the files there with tests that `dotnet test` skips, shortens or holds to fixed cases.
+# long_files PATH...: the files there with tests that `dotnet test` leaves out, shortens or holds to fixed cases.
 long_files() {
     git grep --untracked -lE "$varies"'|\bLong(Fact|Theory)\b|\bExplicit *= *true' -- "$@" ':!test/Support' |
         grep '\.cs$' || true

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# pack.sh DIRECTORY [TREE]: `dotnet pack` in a fresh clone, with the files of that tree of git or of the last commit.
+# pack.sh DIRECTORY: `dotnet pack` in a fresh clone of the last commit.
 # Its packages go to DIRECTORY, and nothing else of the clone stays.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -9,7 +9,6 @@ trap 'rm -rf "$scratch"' EXIT
 # The checkout may belong to another user, and git passes no settings from the environment to the source of a clone.
 printf '[safe]\ndirectory = %s\n' "$root" "$root/.git" >"$scratch/gitconfig"
 GIT_CONFIG_GLOBAL=$scratch/gitconfig git clone --quiet --no-local --depth 1 "$root" "$scratch/clone"
-git -C "$root" diff-tree --patch --binary HEAD "${2:-HEAD}" | git -C "$scratch/clone" apply --allow-empty
 (cd "$scratch/clone" && dotnet pack)
 mkdir -p "$1"
 cp "$scratch"/clone/artifacts/*.nupkg "$1"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Every test that `dotnet test` skips or shortens is in a suite of .ci/long, and every path in .ci/suites exists.
+# Every test that `dotnet test` leaves out or shortens is in a suite of .ci/long, and all that .ci/suites names exists.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 . .ci/suites.sh
@@ -17,7 +17,11 @@ for suite in $(suite_names); do
     while read -r path; do
         [ -n "$(git ls-files --cached --others --exclude-standard -- "$path")" ] ||
             refuse "suite $suite names $path, which matches no file"
-    done < <(values_of "$suite" tests && values_of "$suite" paths)
+    done < <(values_of "$suite" tests)
+    while read -r file method; do
+        [ "$(grep -cE "^    public .* $method\w*\(" "$file")" = 1 ] ||
+            refuse "suite $suite names $method, with which not exactly one test of $file begins"
+    done < <(lines_of "$suite" case)
 done
 [ -n "$in_suites" ] || refuse "no suite has tests"
 exit "$wrong"

@@ -33,7 +33,7 @@ if [ ! -f "$base" ]; then
     MIRROR=${MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | sed -n 1p)} || :
     [ -n "$MIRROR" ] || missing "apt knows no mirror of Debian; run apt-get update, or set MIRROR"
     export MIRROR
-    rm -rf "$kept"
+    rm -rf "${kept:?}"/*
     mkdir -p "$kept"
 fi
 

@@ -30,10 +30,7 @@ public static class Effort
             var other => throw new InvalidOperationException($"{SeedVariable}={other}: a number, or nothing"),
         };
 
-    /// <summary>Why a test of the long form is skipped; null in the long form.</summary>
-    internal static string? SkipReason => IsLong ? null : $"runs in .ci/long, or with {Variable}=long";
-
-    /// <summary>By this trait <c>.ci/long</c> picks the tests that the short form skips.</summary>
+    /// <summary>By this trait <c>.ci/long</c> picks the tests that the short form leaves out.</summary>
     internal static IReadOnlyCollection<KeyValuePair<string, string>> LongTraits { get; } = [new("Form", "long")];
 
     public static int Of(int few, int many) => IsLong ? many : few;
