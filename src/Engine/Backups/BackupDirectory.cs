@@ -54,7 +54,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackup
     /// <exception cref="IOException">The name is taken.</exception>
     public void Publish(Guid id, string name)
     {
-        if (Contains(name))
+        if (!files.IsMissing(PathOf(name)))
             throw new IOException($"{name}{Extension} was created meanwhile");
         files.Rename(TemporaryPathOf(id), PathOf(name));
         files.SyncDirectory(path);
@@ -80,8 +80,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackup
 
     void IBackupStore.Delete(string name)
     {
-        if (Contains(name))
-            files.Delete(PathOf(name));
+        files.Delete(PathOf(name));
         files.SyncDirectory(path);
     }
 

@@ -71,7 +71,10 @@ public sealed class ReplicatedValue : IAsyncDisposable
                 Range,
                 options.Replica.Id,
                 options.Directory,
-                Wal,
+                Wal with
+                {
+                    NeedsDirectory = options.NeedsDirectory,
+                },
                 GroupCommitOptions.Default,
                 initial
             ),

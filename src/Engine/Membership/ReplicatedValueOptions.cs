@@ -27,4 +27,7 @@ public sealed record ReplicatedValueOptions(
         {
             LongestBatchRest = TimeSpan.Zero,
         };
+
+    /// <inheritdoc cref="Wal.WalOptions.NeedsDirectory"/>
+    internal bool NeedsDirectory { get; init; }
 }

@@ -134,7 +134,9 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         {
             foreach (
                 var (id, damage) in files.DirectoryExists(directory)
-                    ? RunVerifier.Check(files, directory, isChosen)
+                    ? RunVerifier.Check(files, directory, isChosen, failure =>
+                        RunVerifier.CheckDisk(files, directory, failure)
+                    )
                     : []
             )
             {
@@ -148,7 +150,7 @@ internal sealed class RunStorage(MemoryGuard memory, Action<Action> schedule)
         }
         catch (IOException)
         {
-            // The replica was deleted or has replaced a checkpoint meanwhile. Its files are due again later.
+            // The disk is away, or the replica was deleted or has replaced a checkpoint. Its files are due again later.
         }
         catch (Exception exception) when (exception is UnknownFormatException or InvalidDataException)
         {

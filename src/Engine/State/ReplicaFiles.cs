@@ -34,6 +34,8 @@ public static class ReplicaFiles
     public static bool TryDiscardDamaged(RangeReplicaOptions options, IWalFileSystem files)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (!files.DirectoryExists(options.Directory))
+            return false;
         try
         {
             var file = HardStateFile.Open(files, options.Directory, options.Range, options.Incarnation);

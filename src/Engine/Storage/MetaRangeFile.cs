@@ -40,7 +40,7 @@ internal static class MetaRangeFile
     public static MetaPlace? Load(IWalFileSystem files, string directory)
     {
         var path = Path.Combine(directory, FileName);
-        if (!files.FileExists(path))
+        if (files.IsMissing(path))
             return null;
         try
         {

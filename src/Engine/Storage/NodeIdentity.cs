@@ -30,7 +30,7 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
     public static NodeIdentity LoadOrCreate(IWalFileSystem files, string directory, string node, Func<Guid> newId)
     {
         var path = Path.Combine(directory, FileName);
-        if (!files.FileExists(path))
+        if (files.IsMissing(path))
         {
             if (node is "." or "..") // clients and servers remove these from a path (RFC 3986, section 5.2.4)
                 throw new NodeStartException(

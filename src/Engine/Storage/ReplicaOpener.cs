@@ -104,7 +104,10 @@ internal sealed class ReplicaOpener(
             storage.DirectoryOf(range),
             entry.Conflict!.Value,
             entry.Initial == RangeConfiguration.Unknown ? ReplicaStanding.Later : ReplicaStanding.First,
-            options.Wal,
+            options.Wal with
+            {
+                NeedsDirectory = true,
+            },
             options.GroupCommit
         )
         {
@@ -117,7 +120,17 @@ internal sealed class ReplicaOpener(
         };
 
     private RangeReplicaOptions OptionsOf(RangeId range, ReplicaManifest.Entry entry) =>
-        new(range, entry.Id, storage.DirectoryOf(range), options.Wal, options.GroupCommit, entry.Initial)
+        new(
+            range,
+            entry.Id,
+            storage.DirectoryOf(range),
+            options.Wal with
+            {
+                NeedsDirectory = true,
+            },
+            options.GroupCommit,
+            entry.Initial
+        )
         {
             IsUnfilled = entry.IsUnfilled,
             IsNew = !entry.IsOpened,

@@ -36,6 +36,9 @@ public sealed record WalOptions
     /// </summary>
     public long ReservedFreeBytes { get; init; } = 4 << 20;
 
+    /// <summary>The owner creates the directory. So a missing one is away, and no empty log replaces it.</summary>
+    internal bool NeedsDirectory { get; init; }
+
     /// <summary>Whether the files are worth writing anew after a state of a size has lost some of its bytes.</summary>
     internal bool IsWorthShrinking(long stateBytes, long lostBytes) =>
         lostBytes > Math.Max(stateBytes - lostBytes, MinShrunkBytes);

@@ -104,7 +104,7 @@ public sealed partial class WriteAheadLog
                 Reload();
             }
         }
-        catch (DiskFullException) when (!_files.FileSystem.FileExists(SuffixTruncation.PathIn(Directory)))
+        catch (DiskFullException) when (_files.FileSystem.IsMissing(SuffixTruncation.PathIn(Directory)))
         {
             throw; // it had not begun
         }

@@ -295,7 +295,8 @@ public sealed partial class WriteAheadLog : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(fs);
         options.Check(nameof(options));
-        DurableDirectory.Create(fs, directory);
+        if (!options.NeedsDirectory)
+            DurableDirectory.Create(fs, directory);
         return new(options, fs, directory, range, incarnation) { Turns = turns };
     }
 

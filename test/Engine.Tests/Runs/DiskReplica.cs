@@ -41,7 +41,8 @@ internal sealed class DiskReplica
         long budget = long.MaxValue,
         bool isUnfilled = false,
         RunSizes? sizes = null,
-        bool replays = true
+        bool replays = true,
+        IWalFileSystem? through = null
     )
     {
         var (time, memory) = (new FakeTimeProvider(), new MemoryGuard("node1", budget));
@@ -56,7 +57,11 @@ internal sealed class DiskReplica
             IsUnfilled = isUnfilled,
             CheckpointBlockBytes = 500,
         };
-        Replica = RangeReplica.Open(options, disk, new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset));
+        Replica = RangeReplica.Open(
+            options,
+            through ?? disk,
+            new HybridLogicalClock(time, HybridLogicalClock.DefaultMaxOffset)
+        );
         Acceptor = new(Replica, ReplicationOptions.Default, time, new LeaseMemory(time, time.GetTimestamp()));
         if (Replica.Promise.PromisedEpoch < Epoch)
             Replica.WritePromise(Replica.Promise with { PromisedEpoch = Epoch });

@@ -261,7 +261,20 @@ internal sealed class RunDirectory : IDisposable
         }
     }
 
-    private byte[] ReadFromDisk(RunFile file, BlockHandle handle)
+    private byte[] ReadFromDisk(RunFile file, BlockHandle handle) =>
+        RunVerifier.ReadTwice(() => ReadOnce(file, handle), failure => PrepareSecondRead(file, failure));
+
+    private void PrepareSecondRead(RunFile file, IOException failure)
+    {
+        Storage.OpenFiles.Close(Serial, file.Id);
+        lock (_changing)
+        {
+            ObjectDisposedException.ThrowIf(_isClosed, this);
+            RunVerifier.CheckDisk(_files, Path, failure);
+        }
+    }
+
+    private byte[] ReadOnce(RunFile file, BlockHandle handle)
     {
         using var open = Storage.OpenFiles.Use(Serial, file.Id, () => _files.OpenRead(PathOf(file.Id)));
         if (_isClosed)

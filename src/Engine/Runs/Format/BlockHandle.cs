@@ -40,7 +40,7 @@ internal readonly record struct BlockHandle(int Offset, int StoredBytes, int Len
     public byte[] ReadFrom(IWalFile file)
     {
         var stored = GC.AllocateUninitializedArray<byte>(StoredBytes);
-        if (ReadStored(file, stored) != StoredBytes || Crc32C.Compute(stored) != Crc)
+        if (file.Read(Offset, stored) != StoredBytes || Crc32C.Compute(stored) != Crc)
             throw new WalCorruptionException(file.Path, Offset, "block checksum does not match");
         if (StoredBytes == Length)
             return stored;
@@ -48,18 +48,5 @@ internal readonly record struct BlockHandle(int Offset, int StoredBytes, int Len
         return LZ4Codec.Decode(stored, block) == Length
             ? block
             : throw new WalCorruptionException(file.Path, Offset, "the block cannot be decompressed");
-    }
-
-    /// <summary>A second failure counts as damage, so one that passes must not.</summary>
-    private int ReadStored(IWalFile file, byte[] into)
-    {
-        try
-        {
-            return file.Read(Offset, into);
-        }
-        catch (WalIOException)
-        {
-            return file.Read(Offset, into);
-        }
     }
 }

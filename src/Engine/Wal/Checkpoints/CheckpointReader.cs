@@ -141,7 +141,7 @@ public sealed class CheckpointReader : IDisposable
         {
             file = fileSystem.OpenRead(path);
         }
-        catch (FileNotFoundException)
+        catch (FileNotFoundException) when (fileSystem.IsMissing(path))
         {
             problem = "the file is missing";
             return null;

@@ -131,7 +131,7 @@ public sealed class HardStateFile
     internal static HardStateSlot? ReadSlot(IWalFileSystem fileSystem, string path, out string problem)
     {
         problem = "";
-        return fileSystem.FileExists(path) ? HardStateSlot.TryDecode(ReadBytes(fileSystem, path), out problem) : null;
+        return fileSystem.IsMissing(path) ? null : HardStateSlot.TryDecode(ReadBytes(fileSystem, path), out problem);
     }
 
     /// <summary>Returns the bytes of a slot; empty if the file has a wrong length.</summary>
@@ -148,7 +148,7 @@ public sealed class HardStateFile
             Path.Combine(_directory, WalFileNames.HardStateA),
             Path.Combine(_directory, WalFileNames.HardStateB)
         );
-        var (existsA, existsB) = (_fileSystem.FileExists(pathA), _fileSystem.FileExists(pathB));
+        var (existsA, existsB) = (!_fileSystem.IsMissing(pathA), !_fileSystem.IsMissing(pathB));
         if (!existsA && !existsB)
             return;
         if (!existsA)
@@ -187,7 +187,7 @@ public sealed class HardStateFile
     {
         foreach (var path in paths)
         {
-            if (!_fileSystem.FileExists(path))
+            if (_fileSystem.IsMissing(path))
                 continue;
             using var file = _fileSystem.Open(path);
             file.Sync();
@@ -201,7 +201,7 @@ public sealed class HardStateFile
         var slot = ReadSlot(_fileSystem, path, out problem);
         if (
             slot is null
-            && _fileSystem.FileExists(path)
+            && !_fileSystem.IsMissing(path)
             && HardStateSlot.NewerVersionOf(ReadBytes(_fileSystem, path)) is { } newer
         )
             throw new UnknownFormatException(path, newer);
@@ -219,7 +219,7 @@ public sealed class HardStateFile
         var bytes = new byte[HardStateSlot.Bytes];
         new HardStateSlot(_range, _incarnation, sequence, state).Encode(bytes);
         var path = Path.Combine(_directory, name);
-        using (var file = _fileSystem.FileExists(path) ? _fileSystem.Open(path) : _fileSystem.Create(path))
+        using (var file = _fileSystem.IsMissing(path) ? _fileSystem.Create(path) : _fileSystem.Open(path))
         {
             file.SetLength(bytes.Length);
             file.Write(0, bytes);

@@ -37,7 +37,7 @@ internal static class LogDiscard
     public static bool ContinuePending(SegmentFiles files, RangeId range, Guid incarnation)
     {
         var path = PathIn(files.Directory);
-        if (!files.FileSystem.FileExists(path))
+        if (files.FileSystem.IsMissing(path))
             return false;
         RemoveAll(
             files.FileSystem,

@@ -46,7 +46,7 @@ internal static class SnapshotSwitch
     public static void Complete(SegmentFiles files, Lsn lsn)
     {
         var (fileSystem, directory) = (files.FileSystem, files.Directory);
-        if (fileSystem.FileExists(SegmentIn(directory)))
+        if (!fileSystem.IsMissing(SegmentIn(directory)))
         {
             foreach (var name in fileSystem.ListFiles(directory).Where(IsReplaced))
                 fileSystem.Delete(Path.Combine(directory, name));
@@ -69,9 +69,9 @@ internal static class SnapshotSwitch
     public static void CompletePending(SegmentFiles files, RangeId range, Guid incarnation)
     {
         var (fileSystem, directory) = (files.FileSystem, files.Directory);
-        if (!fileSystem.FileExists(CheckpointIn(directory)))
+        if (fileSystem.IsMissing(CheckpointIn(directory)))
         {
-            if (fileSystem.FileExists(SegmentIn(directory)))
+            if (!fileSystem.IsMissing(SegmentIn(directory)))
                 files.Leftovers.Delete(SegmentIn(directory));
             return;
         }
@@ -131,9 +131,9 @@ internal static class SnapshotSwitch
     private static void CheckSegment(SegmentFiles files, SegmentHeader expected)
     {
         var path = SegmentIn(files.Directory);
-        if (!files.FileSystem.FileExists(path))
+        if (files.FileSystem.IsMissing(path))
             path = Path.Combine(files.Directory, WalFileNames.Segment(expected.FirstLsn));
-        if (!files.FileSystem.FileExists(path))
+        if (files.FileSystem.IsMissing(path))
             throw new WalCorruptionException(path, 0, "the segment of an installed snapshot is missing");
         using var file = files.FileSystem.OpenRead(path);
         var bytes = new byte[SegmentHeader.Bytes];

@@ -28,7 +28,7 @@ internal static class SuffixTruncation
     public static void CompletePending(SegmentFiles files, RangeId range, Guid incarnation)
     {
         var path = PathIn(files.Directory);
-        if (!files.FileSystem.FileExists(path))
+        if (files.FileSystem.IsMissing(path))
             return;
         var from = new Lsn(IntentFile.Read(files.FileSystem, path, Magic, range, incarnation));
         Complete(files, from);

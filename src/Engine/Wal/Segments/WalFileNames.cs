@@ -9,6 +9,7 @@ namespace GrainDb.Engine.Wal;
 internal static class WalFileNames
 {
     public const string TemporarySuffix = ".tmp";
+    public const string Probe = "probe" + TemporarySuffix;
     public const string HardStateA = "hard-state-a";
     public const string HardStateB = "hard-state-b";
     public const string SuffixTruncation = "truncate-suffix";
@@ -61,6 +62,7 @@ internal static class WalFileNames
             || name
                 is SuffixTruncation + TemporarySuffix
                     or Discard + TemporarySuffix
+                    or Probe
                     or InstallCheckpoint + TemporarySuffix
         );
 
