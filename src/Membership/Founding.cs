@@ -153,7 +153,7 @@ internal static class Founding
         new(Path.Combine(node, MemberOptions.ClusterDirectoryName));
 
     private static string? RegionOf(ClusterDirectory cluster) =>
-        cluster.Founding?.Record.Region ?? cluster.Origin?.Region;
+        PathStatus.IsDirectory(cluster.Path) ? cluster.Founding?.Record.Region ?? cluster.Origin?.Region : null;
 
     public static bool HasJoined(string node) => ClusterOf(node).HasJoined;
 

@@ -178,7 +178,15 @@ internal sealed class GroupMember : IAsyncDisposable
             // Only now, because a directory with this file founds no cluster. After a crash just before it, the next
             // start draws another incarnation, and renews the certificate for that.
             if (isNew)
+            {
+                if (Founding.HasData(options.NodeDirectory))
+                    throw new StartRefusedException(
+                        $"{options.NodeDirectory} was empty when the node started, and has data now. "
+                            + "If its volume was mounted late, start the node again"
+                    );
                 new NodeIdentity(self.Node, self.Incarnation!.Value, null).Save(directory.Files, options.NodeDirectory);
+            }
+
             member = new GroupMember(options, self, held, certificate, time, logging) { Stopping = stopping };
             await member.StartAsync();
             return member;

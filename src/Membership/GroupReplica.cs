@@ -13,7 +13,8 @@ namespace GrainDb.Membership;
 /// <summary>
 /// This node's replica of the group's value. Every node has one, which stays empty until a leader makes it a voter. One
 /// that breaks is opened again. One whose files are damaged or missing may have forgotten a promise, so it begins anew
-/// under another id, and the leader replaces the old voter.
+/// under another id, and the leader replaces the old voter. Only a start takes a missing directory for lost: a node
+/// that runs waits for it.
 /// </summary>
 internal sealed class GroupReplica(
     string node,
@@ -32,6 +33,7 @@ internal sealed class GroupReplica(
     private volatile GroupLeader? _leader;
     private TimeBudget _untilOpen = new(time, TimeSpan.Zero);
     private TimeBudget _untilCompact = new(time, CompactInterval);
+    private bool _expectsDirectory;
 
     /// <summary>Null while its files cannot be used.</summary>
     public ReplicatedValue? Value => _value;
@@ -52,6 +54,7 @@ internal sealed class GroupReplica(
         {
             _untilOpen = new TimeBudget(time, ReopenPause);
             _value = Open();
+            _expectsDirectory = true;
         }
 
         if (_value is not { } value)
@@ -84,13 +87,18 @@ internal sealed class GroupReplica(
 
     private ReplicatedValue Open()
     {
-        var damage = PathStatus.IsDirectory(directory.ReplicaPath) ? "its id is missing" : null;
+        var hasDirectory = directory
+            .Files.ListDirectories(directory.Path)
+            .Contains(Path.GetFileName(directory.ReplicaPath), StringComparer.Ordinal);
+        if (_expectsDirectory && !hasDirectory)
+            throw new IOException($"{directory.ReplicaPath} is away; if it is lost, start the node again");
+        var damage = hasDirectory ? "its id is missing" : null;
         if (directory.Replica is { } known)
         {
             try
             {
                 return
-                    PathStatus.IsDirectory(directory.ReplicaPath)
+                    hasDirectory
                     && directory.Files.ListFiles(directory.ReplicaPath).Any(name => name != StopSegment.Name)
                     ? Open(known)
                     : throw new WalCorruptionException(directory.ReplicaPath, 0, "its files are missing");
@@ -113,7 +121,8 @@ internal sealed class GroupReplica(
         if (damage is not null)
         {
             var aside = directory.ReplicaPath + ".damaged";
-            if (PathStatus.IsDirectory(directory.ReplicaPath))
+            _expectsDirectory = false;
+            if (hasDirectory)
             {
                 if (PathStatus.IsDirectory(aside))
                     FilesInUse.Repeat(() => Directory.Delete(aside, recursive: true));
@@ -148,7 +157,10 @@ internal sealed class GroupReplica(
                 Guid.NewGuid,
                 static work => _ = Task.Run(work),
                 time
-            ),
+            )
+            {
+                NeedsDirectory = true,
+            },
             directory.Files,
             transport
         );

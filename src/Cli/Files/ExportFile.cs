@@ -22,14 +22,15 @@ internal sealed class ExportFile : IDisposable
         var target =
             (file.LinkTarget is null ? null : file.ResolveLinkTarget(returnFinalTarget: true)) as FileInfo ?? file;
         _path = target.FullName;
-        if (target.Exists ? target.Length == 0 : file.LinkTarget is not null)
+        var exists = PathStatus.IsFile(_path);
+        if (exists ? target.Length == 0 : file.LinkTarget is not null)
         {
             Stream = File.Open(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
             return;
         }
 
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (target.Exists && !OperatingSystem.IsWindows())
+        if (exists && !OperatingSystem.IsWindows())
             options.UnixCreateMode = target.UnixFileMode;
         _partial = $"{_path}.{Random.Shared.Next():x8}.partial";
         Stream = File.Open(_partial, options);
@@ -39,7 +40,9 @@ internal sealed class ExportFile : IDisposable
 
     public void Complete()
     {
-        Stream.Flush(flushToDisk: _partial is not null);
+        Stream.Flush();
+        if (_partial is not null)
+            Sync(_partial);
         Stream.Dispose();
         if (_partial is not null)
             FilesInUse.Repeat(() => File.Move(_partial, _path, overwrite: true));
@@ -59,6 +62,24 @@ internal sealed class ExportFile : IDisposable
             else if (!_isComplete && new FileInfo(_path) is { Exists: true, Length: > 0 })
                 // A plain file after all, as from mktemp: its first rows would pass for a whole export.
                 File.WriteAllBytes(_path, []);
+        }
+    }
+
+    /// <summary>FileStream does not report a failed fsync, and the previous export goes next.</summary>
+    private void Sync(string path)
+    {
+        const int invalidArgument = 22;
+        var notSupported = OperatingSystem.IsMacOS() ? 45 : 95;
+        try
+        {
+            NativeCalls.Sync(Stream.SafeFileHandle, path);
+        }
+        catch (WalIOException exception)
+            when (!OperatingSystem.IsWindows()
+                && (exception.Errno == invalidArgument || exception.Errno == notSupported)
+            )
+        {
+            // The file system has no syncs.
         }
     }
 }

@@ -80,11 +80,19 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
         return BackupChain.Of(newest, name => opened.GetValueOrDefault(name) ?? store.Find(name));
     }
 
-    private BackupListing List(IBackupStore store)
+    /// <summary>Forgets the manifests of all other files.</summary>
+    private IReadOnlyList<StoredBackup> ListNames(IBackupStore store)
     {
         var stored = store.List();
         foreach (var gone in _known.Keys.Except(stored))
             _known.TryRemove(gone, out _);
+        return stored;
+    }
+
+    private BackupListing List(IBackupStore store)
+    {
+        var stored = ListNames(store);
+        var notFound = new ConcurrentQueue<string>();
         var (damaged, unread) = (new ConcurrentQueue<string>(), new ConcurrentQueue<string>());
         ForEach(stored.Where(file => !_known.ContainsKey(file)), file =>
         {
@@ -92,6 +100,8 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             {
                 if (store.Find(file.Name) is { } found)
                     _known[file] = BackupEntry.Of(found);
+                else
+                    notFound.Enqueue(file.Name);
             }
             catch (InvalidDataException exception)
             {
@@ -109,6 +119,12 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
                 unread.Enqueue(exception.Message);
             }
         });
+
+        // Only a listing proves that a backup was deleted. If its mount was away, it may still continue a chain.
+        foreach (
+            var name in notFound.IsEmpty ? [] : ListNames(store).Select(file => file.Name).Where(notFound.Contains)
+        )
+            unread.Enqueue($"{name}{BackupDirectory.Extension} is listed, but was not found");
         return new(_known.Values)
         {
             Damaged = [.. damaged.Order(StringComparer.Ordinal)],

@@ -34,19 +34,20 @@ internal sealed record ClockFile(DateTimeOffset Agreed, DateTimeOffset Timestamp
         Timestamps + (agreed >= Agreed && agreed - Agreed < Margin ? agreed - Agreed : Margin);
 
     /// <returns>
-    /// Null if the file is missing, as at the first start or after an upgrade, or unreadable. Then only the timestamps
+    /// Null if the file is missing, as at the first start or after an upgrade, or damaged. Then only the timestamps
     /// in the logs count.
     /// </returns>
+    /// <exception cref="IOException">The file cannot be read now. It must not be overwritten.</exception>
     public static ClockFile? TryLoad(IWalFileSystem files, string directory)
     {
         var path = Path.Combine(directory, FileName);
         try
         {
-            return files.FileExists(path)
-                ? JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), ClockFileJson.Default.ClockFile)
-                : null;
+            return files.IsMissing(path)
+                ? null
+                : JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), ClockFileJson.Default.ClockFile);
         }
-        catch (Exception exception) when (exception is JsonException or IOException or WalCorruptionException)
+        catch (Exception exception) when (exception is JsonException or WalCorruptionException)
         {
             return null;
         }

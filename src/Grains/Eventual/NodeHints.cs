@@ -34,6 +34,9 @@ internal sealed class NodeHints(
     private volatile HintStore? _store;
     private bool _isStopped;
 
+    /// <summary>The name of the log that was open last. While it is away, no other one begins.</summary>
+    private string? _current;
+
     /// <summary>The hints; null while the node cannot store any.</summary>
     public HintStore? Store => _store is { BrokenReason: null } store && clock.IsSettled ? store : null;
 
@@ -81,13 +84,13 @@ internal sealed class NodeHints(
     private HintStore OpenOrReplace()
     {
         var folder = Path.Combine(node.DataDirectory, Folder);
-        if (!storage.Files.DirectoryExists(folder))
+        if (_current is null && !storage.Files.DirectoryExists(folder))
         {
             storage.Files.CreateDirectory(folder);
             storage.Files.SyncDirectory(node.DataDirectory);
         }
 
-        foreach (var name in storage.Files.ListDirectories(folder))
+        foreach (var name in _current is null ? storage.Files.ListDirectories(folder) : [_current])
         {
             if (!Guid.TryParseExact(name, "N", out var incarnation))
                 continue;
@@ -100,6 +103,7 @@ internal sealed class NodeHints(
                 var aside = Path.Combine(folder, $"aside-{name}");
                 EventualHostLog.HintsLost(logger, aside, damage.Message);
                 storage.Files.Rename(Path.Combine(folder, name), aside);
+                _current = null;
                 storage.Files.SyncDirectory(folder);
             }
         }
@@ -111,9 +115,18 @@ internal sealed class NodeHints(
         return Open(directory, fresh);
     }
 
-    private HintStore Open(string directory, Guid incarnation) =>
-        HintStore.Open(
-            new HintStoreOptions(directory, incarnation, options.Wal, options.GroupCommit)
+    private HintStore Open(string directory, Guid incarnation)
+    {
+        var store = HintStore.Open(
+            new HintStoreOptions(
+                directory,
+                incarnation,
+                options.Wal with
+                {
+                    NeedsDirectory = true,
+                },
+                options.GroupCommit
+            )
             {
                 Memory = memory,
                 MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
@@ -122,6 +135,9 @@ internal sealed class NodeHints(
             clock,
             PoolScheduler.Instance.Schedule
         );
+        _current = Path.GetFileName(directory);
+        return store;
+    }
 
     private async Task CloseAsync()
     {

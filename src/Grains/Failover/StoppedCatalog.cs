@@ -103,7 +103,17 @@ internal sealed class StoppedCatalog(
     {
         var storage = new StorageOptions();
         return RangeReplica.OpenUnloaded(
-            new(RangeId.Meta, entry.Id, path, storage.Wal, storage.GroupCommit, entry.Initial)
+            new(
+                RangeId.Meta,
+                entry.Id,
+                path,
+                storage.Wal with
+                {
+                    NeedsDirectory = true,
+                },
+                storage.GroupCommit,
+                entry.Initial
+            )
             {
                 IsUnfilled = entry.IsUnfilled,
             },

@@ -13,7 +13,7 @@ namespace GrainDb.Membership.Files;
 
 /// <summary>
 /// The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and
-/// durably. Only the server's user can enter.
+/// durably. Only the server's user can enter. Reading or deleting a file throws while the directory is away.
 /// </summary>
 internal sealed class ClusterDirectory(string path)
 {
@@ -132,7 +132,7 @@ internal sealed class ClusterDirectory(string path)
     private string In(string name) => System.IO.Path.Combine(path, name);
 
     private string? ReadText(string name) =>
-        Files.FileExists(In(name)) ? Encoding.UTF8.GetString(DurableFile.ReadAll(Files, In(name))) : null;
+        Files.IsMissing(In(name)) ? null : Encoding.UTF8.GetString(DurableFile.ReadAll(Files, In(name)));
 
     /// <summary>Null deletes the file.</summary>
     private void WriteText(string name, string? text)
@@ -141,7 +141,7 @@ internal sealed class ClusterDirectory(string path)
         {
             DurableFile.Replace(Files, In(name), Encoding.UTF8.GetBytes(text));
         }
-        else if (Files.FileExists(In(name)))
+        else if (!Files.IsMissing(In(name)))
         {
             Files.Delete(In(name));
             Files.SyncDirectory(path);

@@ -71,10 +71,12 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
     /// </summary>
     private async Task FinishFoundingAsync(CancellationToken stopping)
     {
-        while (Member.Directory.FirstKey is { } key)
+        while (true)
         {
             try
             {
+                if (Member.Directory.FirstKey is not { } key)
+                    return;
                 await services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(stopping);
                 if (await services.GetRequiredService<IApiKeyStore>().TryAddFirstAsync(key, stopping))
                     await ApiKeysApi.RecordCreationAsync(services.GetRequiredService<IAuditLog>(), key.Name, key);

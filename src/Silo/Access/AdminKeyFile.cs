@@ -67,9 +67,9 @@ internal sealed class AdminKeyFile(
         try
         {
             var stored = await RetryAsync(() => keys.RefreshAsync(cancellationToken), cancellationToken);
-            var left = PathStatus.IsFile(pending)
-                ? (await File.ReadAllTextAsync(pending, cancellationToken)).Trim()
-                : null;
+            var left = new NativeFileSystem().IsMissing(pending)
+                ? null
+                : (await File.ReadAllTextAsync(pending, cancellationToken)).Trim();
             var key = left is null
                 ? null
                 : stored.FirstOrDefault(each => IsAdmin(each) && ApiKeySecret.Matches(each, left));

@@ -94,7 +94,7 @@ internal sealed record EmbeddedRegions(IReadOnlyList<string> Regions, int Nodes,
 
     private static EmbeddedRegions? Load(string path)
     {
-        if (!PathStatus.IsFile(path))
+        if (new NativeFileSystem().IsMissing(path))
             return null;
         try
         {

@@ -126,7 +126,7 @@ public sealed record EmbeddedSize(int Nodes)
     private static EmbeddedSize? Load(string directory)
     {
         var path = PathIn(directory);
-        if (!PathStatus.IsFile(path))
+        if (new NativeFileSystem().IsMissing(path))
             return null;
         try
         {

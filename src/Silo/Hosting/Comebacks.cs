@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using GrainDb.Grains.Hosting;
+using GrainDb.Membership;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -53,6 +55,23 @@ internal sealed partial class Comebacks : IDisposable
         return TimeSpan.Zero;
     }
 
+    /// <summary>
+    /// A volume that is away may be why the node was lost. A new host would begin an empty directory in its place.
+    /// </summary>
+    public async Task WaitForDataAsync(IEnumerable<NodeOptions> nodes, CancellationToken shutdown)
+    {
+        foreach (var node in nodes)
+        {
+            string? logged = null;
+            while (!shutdown.IsCancellationRequested && FindProblem(node.DataDirectory) is { } problem)
+            {
+                if (problem != logged)
+                    LogDataAway(node.Name, logged = problem);
+                await Task.Delay(Pause, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
     public void NoteReady()
     {
         if (_cause is not var (node, reason))
@@ -63,6 +82,25 @@ internal sealed partial class Comebacks : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
+
+    private static string? FindProblem(string directory)
+    {
+        try
+        {
+            return Founding.HasData(directory) ? null : $"{directory} has no node.json";
+        }
+        catch (IOException exception)
+        {
+            return exception.Message;
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 9210,
+        Level = LogLevel.Error,
+        Message = "Node {Node} waits for its data directory: {Reason}. If the data is lost, start the node again"
+    )]
+    private partial void LogDataAway(string node, string reason);
 
     [LoggerMessage(
         EventId = 9200,

@@ -203,6 +203,7 @@ public sealed class Server : IAsyncDisposable
             if (!await GiveUpAsync(group, node, reason))
                 return ExitCode.Failed;
             await Task.Delay(pause, shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await comebacks.WaitForDataAsync(plans.Take(group.Nodes.Count).Select(plan => plan.Node), shutdown.Token);
             if (shutdown.Token.IsCancellationRequested)
                 return await StopAsync(front.StopAsync, shutdown.ByOperator);
             if (_options is EmbeddedOptions embedded)

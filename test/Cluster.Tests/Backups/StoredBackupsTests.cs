@@ -11,6 +11,21 @@ public sealed class StoredBackupsTests
         Assert.Equal("cannot read 0", Assert.Single((await ListAsync(new(objects: 1, goesAway: false))).Unread));
 
     [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public async Task A_backup_that_is_not_found_stops_the_pruning_unless_a_listing_lacks_it(bool isDeleted, int unread)
+    {
+        var store = new FailingStore(objects: 1, goesAway: false);
+        store.Opening = () =>
+        {
+            store.Objects = isDeleted ? 0 : 1;
+            throw new FileNotFoundException();
+        };
+
+        Assert.Equal(unread, (await ListAsync(store)).Unread.Count);
+    }
+
+    [Theory]
     [InlineData(1, true)]
     [InlineData(100, false)]
     public Task A_store_that_fails_as_a_whole_fails_the_listing(int objects, bool goesAway) =>
@@ -32,12 +47,17 @@ public sealed class StoredBackupsTests
 
     private sealed class FailingStore(int objects, bool goesAway) : IBackupStore
     {
+        public int Objects { get; set; } = objects;
+
+        public Func<BackupFile>? Opening { get; set; }
+
         public IReadOnlyList<StoredBackup> List() =>
-            [.. Enumerable.Range(0, objects).Select(index => new StoredBackup($"{index}", ""))];
+            [.. Enumerable.Range(0, Objects).Select(index => new StoredBackup($"{index}", ""))];
 
         public bool Contains(string name) => goesAway ? throw new BackupStoreException("no answer") : true;
 
-        public BackupFile Open(string name) => throw new BackupStoreException($"cannot read {name}");
+        public BackupFile Open(string name) =>
+            Opening?.Invoke() ?? throw new BackupStoreException($"cannot read {name}");
 
         public IBackupUpload BeginUpload(BackupLink backup) => throw new NotSupportedException();
 

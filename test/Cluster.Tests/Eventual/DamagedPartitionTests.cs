@@ -127,6 +127,24 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
         Assert.Equal("damage", await File.ReadAllTextAsync(kept, Token));
     }
 
+    [LongFact]
+    public async Task No_empty_log_of_hints_takes_the_place_of_one_that_is_away()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows moves no directory with open files");
+        var (hints, folder) = (_cluster.Service<NodeHints>(2), Path.Combine(_directory.Path, "Silo_2", "hints"));
+        Assert.True((await hints.CloseAsync(new(_range, 1))).IsClosed); // a record for the checkpoint
+
+        Directory.Move(folder, folder + ".away");
+        Assert.Throws<WalBrokenException>(() => hints.Store!.Checkpoint(Token));
+        await hints.TryOpenAsync();
+        Assert.Null(hints.Store);
+        Directory.Move(folder + ".away", folder);
+        await hints.TryOpenAsync();
+
+        Assert.NotNull(hints.Store);
+        Assert.Single(Directory.GetDirectories(folder));
+    }
+
     private static string ValueOf(int key)
     {
         var bytes = new byte[750];

@@ -41,6 +41,7 @@ public sealed class FileLockTests : IDisposable
     {
         Directory.CreateDirectory(_directory["lock"]);
         Assert.ThrowsAny<Exception>(() => FileLock.IsHeld(_directory["lock"]));
+        Assert.Throws<DirectoryNotFoundException>(() => FileLock.IsHeld(_directory["away/lock"]));
     }
 
     [Fact]

@@ -1,6 +1,9 @@
 using GrainDb.Membership;
+using GrainDb.Membership.Files;
 using GrainDb.Membership.Starting;
 using GrainDb.Membership.Wire;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Membership;
@@ -63,6 +66,49 @@ public sealed class GroupTests
 
         Assert.NotEqual(old, b.Replica.Value!.Replica);
         await Members.AllVoteAsync(a, b, c);
+    }
+
+    [Theory]
+    [InlineData("data/a")]
+    [InlineData("data/a/cluster/replica")]
+    public async Task A_replica_whose_directory_is_away_waits_for_it_and_keeps_its_id(string away)
+    {
+        await using var members = new Members();
+        var (directory, time) = (new ClusterDirectory(members["data/a/cluster"]), new FakeTimeProvider());
+        directory.Create();
+        await using var replica = new GroupReplica(
+            "a",
+            directory,
+            addresses: null!,
+            transport: null!,
+            Hanging.Limit,
+            time,
+            NullLogger.Instance
+        );
+        await ReopenAsync();
+        var id = replica.Value!.Replica;
+        await replica.DisposeAsync();
+
+        Directory.Move(members[away], members["away"]);
+        await Assert.ThrowsAnyAsync<IOException>(ReopenAsync);
+        Directory.Move(members["away"], members[away]);
+        await ReopenAsync();
+
+        Assert.Equal(id, replica.Value.Replica);
+
+        Task ReopenAsync()
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            return replica.TickAsync(isLeaderKnown: true, _ => null);
+        }
+    }
+
+    [Fact]
+    public void The_right_to_found_a_group_does_not_count_as_deleted_while_its_directory_is_away()
+    {
+        using var data = new TemporaryDirectory();
+
+        Assert.ThrowsAny<IOException>(() => new ClusterDirectory(data["away"]).Founding = null);
     }
 
     [LongFact]

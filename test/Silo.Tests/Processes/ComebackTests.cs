@@ -67,6 +67,25 @@ public sealed class ComebackTests : IDisposable
     }
 
     [LongFact]
+    public async Task A_node_whose_volume_is_away_waits_for_it_and_does_not_begin_empty()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows moves no directory with open files");
+        var table = await _fixture.StartTableAsync();
+        await using var node = await StartReadyAsync("disk1", _port);
+        var (disk, key) = (Path.Combine(Path.GetDirectoryName(_fixture.Directory)!, "disk1"), $"{Url}/v1/kv/default/k");
+        using var written = await _http.PutAsync(new Uri(key), new StringContent("value"), Cancelled);
+        written.EnsureSuccessStatusCode();
+
+        Directory.Move(disk, disk + ".away");
+        await DeclareDeadAsync(table, SiloStatus.Active);
+        await LogsAsync(node, "waits for its data directory");
+        Directory.Move(disk + ".away", disk);
+
+        await LogsAsync(node, "it was away because it was declared dead");
+        await node.AnswersAsync(key, HttpStatusCode.OK, Cancelled);
+    }
+
+    [LongFact]
     public async Task A_node_that_waits_to_come_back_stops_when_it_is_asked_to()
     {
         await using var node = await StartReadyAsync("disk1", _port);
