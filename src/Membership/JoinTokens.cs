@@ -17,7 +17,7 @@ internal sealed class JoinTokens(Func<GroupMember> member, TimeProvider time) : 
         CancellationToken cancellationToken
     )
     {
-        var token = JoinToken.Create(Authority.FingerprintOf(member().Directory.Authority!));
+        var token = JoinToken.Create(member().Trust.Fingerprint);
         var stored = token.ToStored(name, time.GetUtcNow(), lifetime);
         return (await ChangeAsync(new TokenChange(stored, null), cancellationToken)).Any(info => info.Id == token.Id)
             ? (stored.Info, token.Text)

@@ -13,6 +13,8 @@ internal sealed class ClusterTrust(string authority)
 {
     public X509Certificate2 AuthorityCertificate { get; } = X509Certificate2.CreateFromPem(authority);
 
+    public string Fingerprint { get; } = Authority.FingerprintOf(authority);
+
     public static bool Accepts(SslPolicyErrors errors) =>
         (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;
 
