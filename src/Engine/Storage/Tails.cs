@@ -124,7 +124,19 @@ internal sealed class Tails(
             throw new FileNotFoundException($"{DirectoryOf(range)} has no files");
 
         // A log that opens without that segment is an older copy, or was discarded. Any other may get its file back.
-        WriteAheadLog.OpenInTurns(options, files, DirectoryOf(range), range, owner.Id, turns: null).Dispose();
+        WriteAheadLog
+            .OpenInTurns(
+                options with
+                {
+                    NeedsDirectory = true,
+                },
+                files,
+                DirectoryOf(range),
+                range,
+                owner.Id,
+                turns: null
+            )
+            .Dispose();
         return $"the log of range {range} ends before the segment of its tail";
     }
 

@@ -89,7 +89,10 @@ public sealed class RemovableVolume(IWalFileSystem disk, Func<Absence?> absence)
 
         public long Length => Usable().Length;
 
-        public int Read(long offset, Span<byte> destination) => Usable().Read(offset, destination);
+        public int Read(long offset, Span<byte> destination) =>
+            volume.Serves(Path, remountsBefore)
+                ? file.Read(offset, destination)
+                : throw new WalIOException("pread", Path, InputOutputError, "the simulated volume is away");
 
         public void Write(long offset, ReadOnlySpan<byte> source) => Usable().Write(offset, source);
 
