@@ -12,6 +12,7 @@ namespace GrainDb.Engine.Hosting;
 
 /// <summary>
 /// This node's eventual replicas. One whose files are damaged is not opened again while the process runs.
+/// One whose directory was missing is, when that comes back.
 /// <c>DamagedPartitions</c> decides when another one, of a new incarnation, may take its place.
 /// </summary>
 internal sealed class EventualHost(

@@ -92,10 +92,26 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     public Task SetAsideAsync(RangeId range, Guid replica) =>
         RemoveAsync(range, () => Storage.TrySetAside(range, replica));
 
+    /// <summary>The same only if it is still lost. Its directory may have come back while the caller decided.</summary>
+    /// <param name="range">The partition.</param>
+    /// <param name="replica">The replica's id.</param>
+    /// <param name="announce">Runs first, so that no crash leaves the files aside without a word.</param>
+    public Task SetAsideIfLostAsync(RangeId range, Guid replica, Action announce) => RemoveAsync(range, () =>
+        {
+            if (SlotOf(range).Life is not { IsLost: true } life || (life.AwaitsFiles && MayHaveFiles(range)))
+                return false;
+            announce();
+            return Storage.TrySetAside(range, replica);
+        });
+
     public bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry) =>
         FindSlot(range) is { } slot
             ? slot is { Life.IsRetired: false, Turn.AllLeft.IsCompleted: true }
-                && (slot.Life.AwaitsDisk || slot.Logged is { HasDiskFailed: true })
+                && (
+                    slot.Life.AwaitsDisk
+                    || (entry.HasParkedTail && slot.Life.State == LifeState.Idle)
+                    || slot.Logged is { HasDiskFailed: true }
+                )
             : entry.HasParkedTail;
 
     public abstract Task OpenAsync(RangeId range, Guid replica);

@@ -54,7 +54,8 @@ internal sealed class JournalReplay(
             .Where(range => range != RangeId.Meta && !tails.IsClosed(range))
             .ToHashSet();
         NodeStorageLog.JournalLost(logger, damage.Message, open.Count);
-        manifest.Change(open, entry => entry with { HasForgotten = true });
+        if (open.Count > 0)
+            manifest.Change(open, entry => entry with { HasForgotten = true });
         found.FindAll(tail => open.Contains(tail.Place.Range)).ForEach(tails.Replay);
         if (files.FileExists(_path))
             files.Rename(_path, $"{_path}.damaged");

@@ -55,6 +55,7 @@ internal sealed class JournalUpkeep(
         _hasDeletions = false;
         if (storage.Room.CheckRoom(FreeLaps * journal.Sizes.LapBytes) is not null)
             return;
+        storage.RenewLock();
         storage.CreateJournal();
         journal.Start(secrets());
     }

@@ -30,7 +30,7 @@ internal sealed class NodeStorage
     private readonly AnchoredFileSystem _volume;
     private readonly IStorageSettings _options;
     private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private DirectoryLock? _lock;
+    private IDisposable? _lock;
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
     private Tails? _tails;
@@ -257,6 +257,7 @@ internal sealed class NodeStorage
         if (IsThere(DirectoryOf(range)))
             Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
+        Tails.SetAside(range, replica);
         RetireReplica(range, replica);
         Unlist(range, () => Manifest.Unlist(range, replica));
         return true;
@@ -308,13 +309,17 @@ internal sealed class NodeStorage
         {
             _lock = DirectoryLock.Acquire(Files, _node.DataDirectory);
             _identity = NodeIdentity.LoadOrCreate(Files, _node.DataDirectory, _node.Name, _newId);
-            _volume.Anchor = Path.Combine(_node.DataDirectory, NodeIdentity.FileName);
+            _volume.AnchorAt(Path.Combine(_node.DataDirectory, NodeIdentity.FileName), _identity.Incarnation);
             Files.SyncDirectory(_node.DataDirectory); // a killed process may have left its manifest only in the cache
             _manifest = ReplicaManifest.Load(Files, _node.DataDirectory);
             _tails = new(Files, _node.DataDirectory, _manifest, _manifestLock, _logger);
             _metaPlace = MetaRangeFile.Load(Files, _node.DataDirectory);
             if (!Files.DirectoryExists(_rangesDirectory))
             {
+                if (_manifest.Replicas.Values.Any(replica => replica.IsOpened))
+                    throw new DirectoryNotFoundException(
+                        $"{_rangesDirectory} is missing. Put it back, or create it empty if its replicas are lost"
+                    );
                 Files.CreateDirectory(_rangesDirectory);
                 Files.SyncDirectory(_node.DataDirectory);
             }
@@ -351,7 +356,11 @@ internal sealed class NodeStorage
         finally
         {
             Journal.Dispose();
-            _lock?.Dispose();
+            lock (_manifestLock)
+            {
+                _lock?.Dispose();
+                _lock = null;
+            }
         }
     }
 
@@ -366,6 +375,18 @@ internal sealed class NodeStorage
                 return;
             Journal.Create(Files, JournalPath);
             Manifest.SetJournal(exists: true);
+        }
+    }
+
+    /// <summary>Takes the directory's lock again if that has ended with its mount.</summary>
+    public void RenewLock()
+    {
+        lock (_manifestLock)
+        {
+            if (_lock is null || Files.TryLockDirectory(_node.DataDirectory) is not { } renewed)
+                return;
+            _lock.Dispose();
+            _lock = renewed;
         }
     }
 
@@ -395,7 +416,6 @@ internal sealed class NodeStorage
             changeManifest();
         }
 
-        Volatile.Write(ref _hasDeleted, true);
         NodeStorageLog.Removed(_logger, range);
     }
 
@@ -418,6 +438,7 @@ internal sealed class NodeStorage
     /// <summary>The manifest still lists the replica, so after a crash the deletion starts again.</summary>
     private void DeleteFiles(string directory)
     {
+        Volatile.Write(ref _hasDeleted, true); // also if a file stays
         if (!IsThere(directory))
             return;
         Clear(directory);
@@ -539,6 +560,10 @@ internal sealed class NodeStorage
             {
                 LacksAllFiles = true,
             };
+
+        // An eventual replica has no hard state that would keep it from beginning a new log, with its old dots.
+        if (FindReplica(range)!.IsEventual && LogRecovery.SegmentNames(Files.ListFiles(directory)) is [])
+            throw new WalCorruptionException(directory, 0, "it has no log segment");
         Tails.Unpark(range, _options.Wal);
         var entry = FindReplica(range)!;
         if (entry is { HasForgotten: true, IsEventual: true })

@@ -19,7 +19,9 @@ internal static class StoppedJournal
         }
         catch (Exception exception) when (exception is WalCorruptionException or NodeStartException)
         {
-            return ExpectedFiles.Unknown; // the logs can be checked without a manifest
+            // The logs can be checked without a manifest. Only a copy that is no whole node may lack one.
+            var isNode = files.FileExists(Path.Combine(node, NodeIdentity.FileName));
+            return ExpectedFiles.Unknown with { Damage = isNode ? exception as WalCorruptionException : null };
         }
     }
 
@@ -40,7 +42,9 @@ internal static class StoppedJournal
             try
             {
                 tails.Unpark(range, WalOptions.Default);
-                if (manifest.Find(range)!.HasForgotten)
+                if (!files.DirectoryExists(directory))
+                    problems.Add($"{directory}: it is missing");
+                else if (manifest.Find(range)!.HasForgotten)
                     problems.Add($"{directory}: its last records may have been lost with the journal");
             }
             catch (Exception exception) when (exception is IOException or WalCorruptionException)

@@ -69,7 +69,11 @@ internal sealed class Tails(
             return;
         var loss = owner.HasParkedTail ? PlaceParked(range, owner, options) : null;
         if (loss is not null)
+        {
             NodeStorageLog.JournalLost(logger, loss, 1);
+            SetAside(range, owner.Id);
+        }
+
         lock (manifestLock)
         {
             manifest.Change([range], entry =>
@@ -81,6 +85,15 @@ internal sealed class Tails(
             );
             Delete(range);
         }
+    }
+
+    /// <summary>Keeps a parked tail that no log will take. Only an operator deletes it.</summary>
+    public void SetAside(RangeId range, Guid replica)
+    {
+        if (!files.FileExists(PathOf(range)))
+            return;
+        files.Rename(PathOf(range), $"{PathOf(range)}.aside-{replica:N}");
+        files.SyncDirectory(node);
     }
 
     /// <summary>Deletes a tail that no replica needs. Requires the manifest's lock.</summary>
@@ -110,35 +123,30 @@ internal sealed class Tails(
     /// <returns>Why the replica must do without its tail; null if its log has it now.</returns>
     private string? PlaceParked(RangeId range, ReplicaManifest.Entry owner, WalOptions options)
     {
+        JournalTail tail;
         try
         {
-            if (TryPlace(JournalTail.ReadParked(files, PathOf(range)), owner))
-                return null;
+            tail = JournalTail.ReadParked(files, PathOf(range));
         }
         catch (WalCorruptionException damage)
         {
             return damage.Message;
         }
 
+        if (Reaches(tail.Place) && TryPlace(tail, owner))
+            return null;
         if (files.ListFiles(DirectoryOf(range)) is [])
             throw new FileNotFoundException($"{DirectoryOf(range)} has no files");
 
-        // A log that opens without that segment is an older copy, or was discarded. Any other may get its file back.
-        WriteAheadLog
-            .OpenInTurns(
-                options with
-                {
-                    NeedsDirectory = true,
-                },
-                files,
-                DirectoryOf(range),
-                range,
-                owner.Id,
-                turns: null
-            )
-            .Dispose();
-        return $"the log of range {range} ends before the segment of its tail";
+        // A log that opens all the same is an older copy, or was discarded. Any other may get its files back.
+        options = options with { NeedsDirectory = true };
+        WriteAheadLog.OpenInTurns(options, files, DirectoryOf(range), range, owner.Id, turns: null).Dispose();
+        return $"the log of range {range} ends before its parked tail";
     }
+
+    /// <summary>The log may be an older copy from an operator. A tail behind a gap would spoil it.</summary>
+    private bool Reaches(TailPlace place) =>
+        ScanLast(place.Range) is { } last && (last.Header.FirstLsn != place.Segment || last.End >= place.Offset);
 
     /// <returns>False if the log lacks the tail's segment.</returns>
     private bool TryPlace(JournalTail tail, ReplicaManifest.Entry owner)

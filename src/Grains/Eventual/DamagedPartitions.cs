@@ -40,7 +40,10 @@ internal sealed class DamagedPartitions(
                 && await new Salvage(replica, transport, partition.Configuration, options).RunAsync(stopping)
                 && slot.Replica == replica
             )
-                await SetAsideAsync(slot.Range, replica.Id);
+            {
+                Announce(slot.Range, replica.Id);
+                await host.SetAsideAsync(slot.Range, replica.Id);
+            }
         }
 
         // The view from before a restart may have a consent that has ended, and that was for other damage.
@@ -55,14 +58,11 @@ internal sealed class DamagedPartitions(
             && partitions.Find(range) is { } partition
             && await SoundMembers.ExistAsync(transport, range, partition.Configuration, id)
         )
-            await SetAsideAsync(range, id);
+            await host.SetAsideIfLostAsync(range, id, () => Announce(range, id));
     }
 
-    private Task SetAsideAsync(RangeId range, Guid replica)
-    {
+    private void Announce(RangeId range, Guid replica) =>
         NodeStorageLog.DamagedSetAside(Logger, range, files.AsidePathOf(range, replica));
-        return host.SetAsideAsync(range, replica);
-    }
 
     private List<GivenUpReplica> OwnConsents(CatalogSnapshot snapshot) =>
         [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == node.Name).Distinct()];
@@ -96,7 +96,7 @@ internal sealed class DamagedPartitions(
         if (await host.FindAsync(range, id) is not { } replica)
         {
             if (host.IdOf(range) == id && host.FindSlot(range) is { Life.IsLost: true })
-                await SetAsideAsync(range, id);
+                await host.SetAsideIfLostAsync(range, id, () => Announce(range, id));
             return false;
         }
 

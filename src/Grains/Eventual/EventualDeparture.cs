@@ -203,10 +203,10 @@ internal sealed class EventualDeparture(
         CancellationToken cancellationToken
     )
     {
-        if (host.FindSlot(move.Range) is { Life.IsLost: true })
-            return new(DepartureStep.SetAside); // nobody can tell whether the others have all that it had
         if (await host.FindAsync(move.Range, replica) is not { } open)
-            return new(DepartureStep.Wait, "the replica cannot be opened");
+            return host.FindSlot(move.Range) is { Life.IsLost: true }
+                ? new(DepartureStep.SetAside) // nobody can tell whether the others have all that it had
+                : new(DepartureStep.Wait, "the replica cannot be opened");
         return await new Departure(open, node.Name, transport, options, time).RunAsync(
             partition.Configuration,
             partition.Compared,

@@ -13,8 +13,8 @@ namespace GrainDb.Grains.Nodes;
 
 /// <summary>
 /// Asks each running node once for its format, and counts it as down if it is too old. At the first start of this
-/// release in a data directory, such a node ends the start instead. Nothing new has been written then, so the operator
-/// can still upgrade in steps.
+/// release in a data directory, such a node ends the start instead. Nothing new has been written then, unless the
+/// journal could not be replayed whole. So the operator can still upgrade in steps.
 /// </summary>
 internal sealed partial class OldNodeWatch(
     NodeOptions node,

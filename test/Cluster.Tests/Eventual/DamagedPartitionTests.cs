@@ -70,6 +70,23 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
     }
 
     [LongFact]
+    public async Task A_replica_whose_directory_has_come_back_is_not_set_aside()
+    {
+        var hosts = Array.ConvertAll(Nodes, _cluster.Service<EventualHost>);
+        var places = Array.ConvertAll(Nodes, node => _cluster.Service<NodeStorage>(node).DirectoryOf(_range));
+        var id = hosts[0].IdOf(_range)!.Value;
+        foreach (var host in hosts)
+            await host.UnloadAsync(_range, Token);
+        Array.ForEach(places, place => Directory.Move(place, $"{place}.away"));
+        Assert.Null(await hosts[0].FindAsync(_range, id));
+
+        Directory.Move($"{places[0]}.away", places[0]);
+        await hosts[0].SetAsideIfLostAsync(_range, id, () => Assert.Fail("its files are back"));
+
+        Assert.Equal(Keys, (await hosts[0].FindAsync(_range, id))!.GetFigures().Keys);
+    }
+
+    [LongFact]
     public async Task One_sound_replica_restores_the_others_whose_files_go_aside()
     {
         foreach (var node in Nodes[..2])

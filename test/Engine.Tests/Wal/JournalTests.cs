@@ -233,7 +233,7 @@ public sealed class JournalTests
     [InlineData($"{Node}/ranges", AbsenceKind.NotFound)]
     [InlineData($"{Node}/ranges/1", AbsenceKind.NotFound)]
     public void A_directory_that_goes_away_at_any_call_loses_nothing(string directory, AbsenceKind kind) =>
-        Assert.InRange(TakeAwayEverywhere(directory, kind), 100, 1000);
+        Assert.InRange(TakeAwayEverywhere(directory, kind), 200, 2000);
 
     [Fact]
     public void An_absence_notices_a_tail_that_is_dropped_because_its_segment_is_not_seen()
@@ -306,7 +306,7 @@ public sealed class JournalTests
     /// <returns>The number of calls.</returns>
     private static int TakeAwayEverywhere(string directory, AbsenceKind kind)
     {
-        for (var at = 0; ; at++)
+        for (var at = 0; ; at += Effort.Of(7, 1))
         {
             var away = new Absence(directory, kind) { AfterCalls = at, EndsHandles = true };
             using var rig = new JournalRig { Absence = away };

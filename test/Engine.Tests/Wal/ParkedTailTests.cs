@@ -158,6 +158,51 @@ public sealed class ParkedTailTests : IDisposable
     }
 
     [Fact]
+    public void A_parked_tail_does_not_spoil_an_older_copy_of_its_log()
+    {
+        var segment = $"{First}/{WalFileNames.Segment(new(1))}";
+        var older = _rig.Disk.ReadAll(segment);
+        _rig[0].Spill();
+        _rig.Write(All);
+        _rig.Absence = new(First, AbsenceKind.Failing);
+        _rig.Storage.Close();
+        DurableFile.Replace(_rig.Disk, segment, older);
+
+        var storage = Start(_rig.Disk);
+
+        Assert.False(Votes(storage, 0));
+        Assert.Single(Open(storage, 0).ReadAll());
+        Assert.True(_rig.Disk.FileExists($"{Parked}.aside-{_rig[0].Replica:N}"));
+    }
+
+    [Fact]
+    public void A_node_that_has_started_before_its_volume_was_mounted_leaves_that_alone()
+    {
+        var disk = _rig.Disk.AfterProcessKill();
+        Absence? away = new(Node, AbsenceKind.MountPoint);
+        var early = Start(disk, () => away);
+        early.CreateJournal();
+        early.Journal.Start(salt: 2);
+
+        away = null;
+
+        Assert.Throws<WalIOException>(() => early.ForgetRange(RangeOf(0)));
+        early.Close();
+        _rig.AssertWhole(disk);
+    }
+
+    [Fact]
+    public void A_start_puts_nothing_in_the_place_of_all_ranges()
+    {
+        var disk = _rig.Disk.AfterProcessKill();
+        disk.Rename($"{Node}/ranges", $"{Node}/away");
+
+        Assert.Throws<NodeStartException>(() => Start(disk));
+
+        Assert.False(disk.DirectoryExists($"{Node}/ranges"));
+    }
+
+    [Fact]
     public void No_replica_counts_as_lost_while_the_whole_volume_is_away()
     {
         _rig[0].Dispose();

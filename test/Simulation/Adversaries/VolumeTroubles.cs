@@ -54,7 +54,7 @@ internal sealed class VolumeTroubles
         var kind = (AbsenceKind)_random.Next(directory == node.Settings.DataDirectory ? 3 : 2);
         var away = node.Absence = new(directory, kind)
         {
-            AfterCalls = _random.Next(2) == 0 ? 0 : _random.Next(120),
+            AfterCalls = _random.Next(2) == 0 ? 0 : _random.Next(250),
             ForCalls = _random.Next(4) == 0 ? 1 + _random.Next(20) : int.MaxValue,
             EndsHandles = _random.Next(2) == 0,
         };

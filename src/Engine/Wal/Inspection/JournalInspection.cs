@@ -10,6 +10,9 @@ namespace GrainDb.Engine.Wal.Inspection;
 internal sealed record ExpectedFiles(bool HasJournal, IReadOnlyList<RangeId> Parked, IReadOnlyList<RangeId> Opened)
 {
     public static readonly ExpectedFiles Unknown = new(HasJournal: false, [], []);
+
+    /// <summary>Why the manifest cannot be read; null if it can.</summary>
+    public WalCorruptionException? Damage { get; init; }
 }
 
 /// <summary>Inspects the journal and the parked tails of a node's data directory.</summary>
@@ -38,6 +41,8 @@ internal sealed class JournalInspection(
                     ? $"ok {_journal} empty"
                     : $"ok {_journal} tails {tails.Count}: the next start writes them to their logs"
             );
+        if (expected.Damage is { } damage)
+            Problem(damage);
         foreach (var tail in expected.Parked.SelectMany(ReadParked))
         {
             Print(tail);
