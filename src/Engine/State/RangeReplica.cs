@@ -185,7 +185,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// The checkpoint has been damaged since it was opened. The replica is broken.
     /// </exception>
     /// <exception cref="InvalidDataException">The checkpoint has an unknown content. The replica is broken.</exception>
-    /// <exception cref="WalIOException">The checkpoint cannot be read. The call may be repeated.</exception>
+    /// <exception cref="WalIOException">A file has failed. If that was a read, the replica is broken.</exception>
     /// <exception cref="OutOfMemoryException">
     /// The state does not fit, or was dropped. The replica is broken.
     /// </exception>
@@ -208,6 +208,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
             catch (Exception exception) when (exception is WalCorruptionException or InvalidDataException)
             {
                 _failure = exception.Message;
+                throw;
+            }
+            catch (WalIOException exception) when (exception.Operation == "pread")
+            {
+                Log.Break("reading the checkpoint failed", exception); // after a new mount, only a new handle works
                 throw;
             }
             catch (OutOfMemoryException)

@@ -144,8 +144,24 @@ public sealed partial class WriteAheadLog
 
     internal void AbandonInstall()
     {
-        SnapshotSwitch.RemoveUndecided(_files);
+        CleanUp(() => SnapshotSwitch.RemoveUndecided(_files));
         Volatile.Write(ref _installing, 0);
+    }
+
+    /// <summary>
+    /// Deletes unfinished files. A failure must not keep the caller from closing the replica, so it only breaks the
+    /// log. The next opening deletes them.
+    /// </summary>
+    internal void CleanUp(Action delete)
+    {
+        try
+        {
+            delete();
+        }
+        catch (IOException exception)
+        {
+            Break("deleting an unfinished file failed", exception);
+        }
     }
 
     /// <summary>Handles a failure before the decision, and returns the exception to throw.</summary>

@@ -46,7 +46,7 @@ public sealed class Absence(string directory, AbsenceKind kind)
 
     private FaultyFileSystem NewMountPoint()
     {
-        var disk = new FaultyFileSystem();
+        var disk = new FaultyFileSystem { NotFound = "the simulated volume is away with" };
         Engine.Wal.DurableDirectory.Create(disk, directory);
         return disk;
     }

@@ -32,6 +32,9 @@ public sealed class FaultyFileSystem : IWalFileSystem
     /// <summary>Asked before a file is renamed, replaced or deleted: whether another program has it open.</summary>
     public Func<string, ForeignUse> ForeignUseOf { get; set; } = _ => ForeignUse.None;
 
+    /// <summary>How the error for a missing path begins.</summary>
+    public string NotFound { get; init; } = "there is no";
+
     /// <summary>False as on Windows, where not even a process's own open file can be replaced.</summary>
     public bool ReplacesOpenFiles { get; set; } = true;
 
@@ -196,7 +199,7 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
         {
             Begin(DiskOperationKind.Rename, from);
-            _ = TryFind(from) ?? throw new FileNotFoundException(from, from);
+            _ = TryFind(from) ?? throw new FileNotFoundException($"{NotFound} {from}", from);
             if (ForeignUseOf(from) == ForeignUse.Lasting || !CanReplace(to))
                 throw InUse("rename", from);
             Parent(from).Rename(Path.GetFileName(from), Path.GetFileName(to));
@@ -356,12 +359,12 @@ public sealed class FaultyFileSystem : IWalFileSystem
     }
 
     private MemoryDirectory Directory(string path) =>
-        TryFind(path) as MemoryDirectory ?? throw new DirectoryNotFoundException(path);
+        TryFind(path) as MemoryDirectory ?? throw new DirectoryNotFoundException($"{NotFound} {path}");
 
     private MemoryDirectory Parent(string path) => Directory(Path.GetDirectoryName(path) ?? "/");
 
     private MemoryInode File(string path) =>
-        TryFind(path) as MemoryInode ?? throw new FileNotFoundException(path, path);
+        TryFind(path) as MemoryInode ?? throw new FileNotFoundException($"{NotFound} {path}", path);
 
     private sealed class HeldLock(FaultyFileSystem disk, string directory) : IDisposable
     {

@@ -289,7 +289,7 @@ internal sealed class CheckpointStore
     {
         lock (_gate)
             _writing = false;
-        _log.Leftovers.Delete(temporary);
+        _log.CleanUp(() => _log.Leftovers.Delete(temporary));
     }
 
     public WalBrokenException Broken(string reason, Exception cause) => _log.Break(reason, cause);
