@@ -21,7 +21,7 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
 
     public Timestamp At => at;
 
-    /// <summary>Among the single keys that were found; zero if none expires.</summary>
+    /// <summary>Among the versions that <see cref="Find"/> has returned; zero if none expires.</summary>
     public Timestamp EarliestExpiry { get; private set; }
 
     /// <summary>Whether an answer depended on a proposal.</summary>
@@ -38,6 +38,9 @@ internal sealed class NewestState(VersionStore store, ProposalOverlay overlay, T
             EarliestExpiry = expiry;
         return found;
     }
+
+    /// <summary>Whether a key has a visible version. Its expiry does not bound the commit.</summary>
+    public bool Exists(ReadOnlyMemory<byte> key) => FindVisible(key, withValue: false) is not null;
 
     private ScanItem? FindVisible(ReadOnlyMemory<byte> key, bool withValue)
     {

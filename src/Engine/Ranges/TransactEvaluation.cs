@@ -109,9 +109,7 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
 
     /// <summary>Returns <see cref="TransactResult.Existed"/>.</summary>
     public static bool[] FindExisted(TransactRequest transaction, NewestState state) =>
-        WriteRules.Existed(transaction, index =>
-            state.Find(transaction.Writes[index].Write.Key, withValue: false) is not null
-        );
+        WriteRules.Existed(transaction, index => state.Exists(transaction.Writes[index].Write.Key));
 
     /// <summary>Returns the writes, with the new values for increments and the expiries that are kept.</summary>
     /// <param name="transaction">The transaction.</param>

@@ -42,19 +42,34 @@ public sealed class ReportedDeleteTests : IDisposable
     public void A_request_deletes_keys_of_which_one_expires_every_millisecond()
     {
         string[] keys = [.. Enumerable.Range(1, 400).Select(number => $"{(number % 2 == 0 ? 'a' : 'x')}{number}")];
-        for (var i = 0; i < keys.Length; i++)
-            _cluster.Put("ordered", keys[i], "1", TimeSpan.FromMilliseconds(i + 1));
+
+        // One commit starts all times to live together. Single puts would take longer than their keys live.
+        var puts = keys.Select(
+            (key, i) => ObservedTransaction.Put(key, "1") with { TimeToLive = TimeSpan.FromMilliseconds(i + 1) }
+        );
+        Assert.True(Run(new() { Writes = [.. puts.Select(put => new TransactWrite("ordered", put, null))] }).Committed);
         var request = new TransactRequest
         {
             Writes = [.. keys.Select(key => new TransactWrite("ordered", ObservedTransaction.Delete(key), null))],
             ReportsExisted = true,
         };
 
-        var result = _cluster.Run(_node, () =>
-            new OneRequestTransaction(_node.Context, request).RunAsync(Timeout, default).AsTask()
-        );
+        var commits = 0;
+        _node.Reach.RefusalOfCommit = (_, _) =>
+        {
+            commits++;
+            return null;
+        };
+
+        var result = Run(request);
 
         Assert.Null(result.Failure);
         Assert.True(result.Existed[^1], "it committed only when all keys had expired");
+        Assert.Equal(1, commits);
     }
+
+    private TransactResult Run(TransactRequest request) =>
+        _cluster.Run(_node, () =>
+            new OneRequestTransaction(_node.Context, request).RunAsync(Timeout, default).AsTask()
+        );
 }
