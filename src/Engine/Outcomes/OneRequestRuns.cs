@@ -38,7 +38,13 @@ internal sealed class OneRequestRuns(
         foreach (var keyspace in TransactRoute.Keyspaces(request))
         {
             if ((await context.FindKeyspaceAsync(keyspace, budget.Left, cancellationToken)).Failure is { } missing)
-                return TransactResult.Failed(missing);
+                return await StampLookup.PreferOriginalAsync(
+                    context,
+                    request,
+                    TransactResult.Failed(missing),
+                    budget,
+                    cancellationToken
+                );
         }
 
         if (request.Idempotency is not null)

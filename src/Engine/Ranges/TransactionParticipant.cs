@@ -237,7 +237,7 @@ internal sealed class TransactionParticipant(
         if (leadership.CheckMemory(work.Writes) is { } noMemory)
             return PrepareResult.Failed(noMemory);
 
-        // Without writes the request only asks whether its key is known.
+        // Without writes, a coordinator of 0.4.0 only asks whether its key is known.
         var terms = room.TermsOf(work.Idempotency);
         if (work.Writes.Length > 0 && room.CheckCapacity(terms) is { } full)
             return PrepareResult.Failed(full);
@@ -295,6 +295,10 @@ internal sealed class TransactionParticipant(
             return new RangeCommitResult { CommitTimestamp = stamped };
         if (FindStamp(work.Idempotency, holdsElsewhere ? work.Transaction : TransactionId.None, timeout) is { } stamp)
             return stamp.To(record => new RangeCommitResult { CommitTimestamp = record.Version, Repeated = record });
+
+        // StampLookup only asks for the stamp, so no key may stand in its way.
+        if (work is { Writes: [], Idempotency: not null })
+            return Committed(proposals.Answer(ProposalQueue.Done, dependsOnProposal: false));
         if (CheckDeadline(work.Deadline, _replica.Clock.Now()) is { } over)
             return Committed(TooLate(work, over));
         if (decisions.IsClosed)

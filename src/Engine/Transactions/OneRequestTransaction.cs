@@ -12,7 +12,8 @@ namespace GrainDb.Engine.Transactions;
 /// fails, that snapshot is the answer. (3) Otherwise it evaluates and commits its writes. The commit validates the
 /// checks and increments and, with serializable isolation, all reads. After a conflict the transaction is evaluated
 /// again, until its time is up. The same happens while another transaction carries out the same request; that one's
-/// answer is then used for both.
+/// answer is then used for both. A repetition gets its original answer instead of any refusal
+/// (<see cref="StampLookup"/>).
 /// </summary>
 public sealed class OneRequestTransaction
 {
@@ -79,7 +80,7 @@ public sealed class OneRequestTransaction
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
         HashSet<TransactionId>? used = null;
-        var needsSnapshot = false;
+        var (needsSnapshot, hasLostSnapshot, hasLookedUp) = (false, false, false);
         for (var failed = 1; ; failed++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
@@ -93,27 +94,35 @@ public sealed class OneRequestTransaction
                 !needsSnapshot && EvaluatedCommit.TryBegin(_context, _request, transaction, budget, out var begun)
                     ? begun
                     : null;
-            var settles = failed > AttemptsWithoutClocks || !_context.AreClocksRemote();
+
+            // Among busy keys a snapshot that moves is lost every time, and a failed check would get no answer.
+            var settles =
+                _request.Writes.Count > 0
+                    ? hasLostSnapshot
+                    : failed > AttemptsWithoutClocks || !_context.AreClocksRemote();
             var result = await (
                 evaluating?.WaitAsync(cancellationToken)
                 ?? AttemptAsync(transaction, settles, budget, cancellationToken)
             );
 
-            // A check that fails goes before a refusal of the writes, and only a snapshot can tell.
-            if (
+            // A check that fails goes before a refusal of the writes, and only a snapshot can tell. After that
+            // attempt the ranges evaluate again, because a snapshot conflicts with every write to a busy key.
+            needsSnapshot =
                 evaluating is not null
                 && !budget.IsOver
                 && result.Failure is { Outcome: Outcome.NotApplied } refusal
                 && (
                     refusal.Conflict == ConflictReason.Condition
                     || (refusal.Code is ErrorCode.MemoryFull or ErrorCode.Overloaded && _request.Checks.Count > 0)
-                )
-            )
-            {
-                needsSnapshot = true;
+                );
+            if (needsSnapshot)
                 continue;
-            }
+            hasLostSnapshot |= result.Failure is { Conflict: ConflictReason.Snapshot };
 
+            // Further conflicts are not worth a question each.
+            if (!hasLookedUp || result.Failure is not { Code: ErrorCode.TransactionConflict })
+                result = await StampLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
+            hasLookedUp = true;
             if (
                 result.Failure
                 is not {
@@ -140,8 +149,8 @@ public sealed class OneRequestTransaction
             _request.AsOf,
             TransactionLimits.MaxDuration
         );
-        if (settles)
-            options = await PresentSnapshot.NameAsync(_context, options, cancellationToken);
+        if (settles && options.AsOf.IsZero)
+            options = options with { AsOf = await PresentSnapshot.SettleAsync(_context, cancellationToken) };
         var transaction = new TransactionCoordinator(_context, id, _context.Clock.Now(), options)
         {
             StampedWrite = _request is { StampsFirstWrite: true, Writes: [var first, ..] } ? first : null,
@@ -153,13 +162,7 @@ public sealed class OneRequestTransaction
         var reads = Task.WhenAll(
             _request.Reads.Select(read => FindAsync(transaction, keys, read, budget, cancellationToken))
         );
-        var bases = Task.WhenAll(
-            _request.Writes.Select(write =>
-                write.Increment is null && !write.Write.KeepsExpiry && !WriteRules.IsReportedDelete(_request, write)
-                    ? NoRead
-                    : ReadBaseAsync(keys, write)
-            )
-        );
+        var bases = Task.WhenAll(_request.Writes.Select(write => ReadBaseAsync(keys, write)));
         await Task.WhenAll(checks, reads, bases);
         if (
             (
@@ -183,26 +186,19 @@ public sealed class OneRequestTransaction
                     $"the transaction reads more than {TransactionLimits.MaxBytes} bytes, which is the limit"
                 )
             );
-        int[] failed =
-        [
-            .. Enumerable
-                .Range(0, checks.Result.Length)
-                .Where(index => !WriteRules.Holds(_request.Checks[index], checks.Result[index])),
-        ];
-        if (failed.Length > 0)
+        if (FailedChecks(checks.Result) is [_, ..] failed)
         {
-            return await RepeatedAsync(transaction, budget)
-                ?? new TransactResult
-                {
-                    FailedChecks = failed,
-                    Reads = found,
-                    CommitTimestamp = transaction.ReadTimestamp,
-                    Transaction = id,
-                };
+            return new TransactResult
+            {
+                FailedChecks = failed,
+                Reads = found,
+                CommitTimestamp = transaction.ReadTimestamp,
+                Transaction = id,
+            };
         }
 
         if (Evaluate(bases.Result, out var made, out var increments) is { } wrong)
-            return await RepeatedAsync(transaction, budget) ?? TransactResult.Failed(wrong);
+            return TransactResult.Failed(wrong);
         var results = new TransactResult
         {
             Reads = found,
@@ -248,19 +244,8 @@ public sealed class OneRequestTransaction
         };
     }
 
-    /// <summary>
-    /// Returns the answer of the same request if it has already taken effect. A check that fails now may have succeeded
-    /// then, so this is asked before the failure is returned.
-    /// </summary>
-    private async Task<TransactResult?> RepeatedAsync(TransactionCoordinator transaction, TimeBudget budget) =>
-        _request.Idempotency is null || _request.Writes.Count == 0
-            ? null
-            : await transaction.ProbeAsync(_request.Idempotency, FinalRefusal.KeysOf(_request), budget) switch
-            {
-                { Repeated: { } repeated } => RepeatedAnswers.OfTransaction(repeated, transaction.Id),
-                { Failure: { } failure } => TransactResult.Failed(failure),
-                _ => null,
-            };
+    private int[] FailedChecks(ReadResult[] found) =>
+        [.. Enumerable.Range(0, found.Length).Where(index => !WriteRules.Holds(_request.Checks[index], found[index]))];
 
     private static Failure AnswerTooLarge =>
         Failure.NotApplied(
@@ -304,13 +289,15 @@ public sealed class OneRequestTransaction
         return null;
     }
 
-    /// <summary>Reads the version that a write replaces. Only an increment needs the value.</summary>
-    private static async Task<ReadResult> ReadBaseAsync(SharedReads keys, TransactWrite write) =>
-        await keys.ReadAsync(
-            write.Keyspace,
-            write.Write.Key,
-            write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value
-        );
+    /// <summary>Reads the version that a write replaces, if it matters. Only an increment needs the value.</summary>
+    private Task<ReadResult> ReadBaseAsync(SharedReads keys, TransactWrite write) =>
+        write.Increment is null && !write.Write.KeepsExpiry && !WriteRules.IsReportedDelete(_request, write)
+            ? NoRead
+            : keys.ReadAsync(
+                write.Keyspace,
+                write.Write.Key,
+                write.Increment is null ? ReadPurpose.Write : ReadPurpose.Value
+            );
 
     private static async Task<(TransactFound? Found, Failure? Failure)> FindAsync(
         TransactionCoordinator transaction,

@@ -46,56 +46,6 @@ public sealed partial class TransactionCoordinator
         return await AwaitAsync(commit.Task, timeout, cancellationToken);
     }
 
-    /// <summary>
-    /// Asks the range that stores the idempotency stamps of these writes whether the same request has already taken
-    /// effect. The question is a prepare, which holds the idempotency key until its abort arrives.
-    /// </summary>
-    internal async Task<PrepareResult> ProbeAsync(
-        IdempotencyStamp stamp,
-        IEnumerable<(string Keyspace, ReadOnlyMemory<byte> Key)> written,
-        TimeBudget budget
-    )
-    {
-        var routed = new List<(string Keyspace, ReadOnlyMemory<byte> Key, RangeId Range)>();
-        foreach (var (keyspace, key) in written)
-        {
-            var (routes, failure) = await FindAsync(keyspace, budget, CancellationToken.None);
-            if (failure is not null)
-                return PrepareResult.Failed(failure);
-            var routingKey = RoutingKey.Of(routes!.Keyspace.Partitioning, key);
-            routed.Add((keyspace, routingKey, routes.Find(routingKey.Span).Id));
-        }
-
-        var first = routed
-            .OrderBy(write => write.Keyspace, StringComparer.Ordinal)
-            .ThenBy(write => write.Key, KeyComparer.Instance)
-            .First();
-        var work = new TransactionWork
-        {
-            Transaction = Id,
-            ReadTimestamp = ReadTimestamp,
-            Deadline = TransactionDeadline.Of(Id),
-            Generation = 0,
-            ReadKeys = [first.Key],
-            Idempotency = stamp,
-        };
-        var answer = await _context.Ranges.PrepareAsync(
-            first.Range,
-            new RangePrepare(work, [first.Range]),
-            budget.Left
-        );
-        if (answer.Repeated is null && answer.Failure is not { Outcome: Outcome.NotApplied })
-            _ = _context.Resolutions.ResolveAsync(new Resolution(Id, Timestamp.Zero), [first.Range]);
-        return answer.Failure is { Outcome: not Outcome.NotApplied }
-            ? PrepareResult.Failed(
-                Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    "it is unknown whether the same request has already taken effect; try again"
-                )
-            )
-            : answer;
-    }
-
     private async Task<CommitResult> AwaitAsync(
         Task<CommitResult> commit,
         TimeSpan timeout,

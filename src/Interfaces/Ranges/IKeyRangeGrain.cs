@@ -59,7 +59,7 @@ public interface IKeyRange
 
     /// <summary>
     /// Commits a transaction that touches no other range, or one that is prepared in all other ranges. Idempotent by
-    /// transaction.
+    /// transaction. With an idempotency key and no writes, it only looks that key up.
     /// </summary>
     [Alias("commit")]
     ValueTask<RangeCommitResult> CommitAsync(RangeCommit request);

@@ -105,6 +105,26 @@ internal sealed class TransactionCluster : IDisposable
     /// <summary>The first coordinates on the node without ranges, and later ones on each node in turn.</summary>
     public CoordinatingNode NextNode() => CoordinatingNode.On(_nodes.Machines[(3 + _coordinators++) % 4].Program);
 
+    /// <summary>Adds a keyspace with one range, on the first node.</summary>
+    public void Create(string keyspace) =>
+        new PlacedKeyspace(
+            Ordered with
+            {
+                Name = keyspace,
+            },
+            [
+                [],
+            ],
+            _ => [0]
+        ).CreateIn(_nodes);
+
+    /// <summary>Deletes a keyspace that <see cref="Create"/> has added.</summary>
+    public void Delete(string keyspace)
+    {
+        _nodes.Insist("the deletion", node => node.Node.Control.Keyspaces.DeleteAsync(keyspace, null, default));
+        _nodes.RefreshViews();
+    }
+
     public KeyspaceMap MapOf(string keyspace) => _nodes.Catalog.FindKeyspace(keyspace)!;
 
     public RangeDescriptor RangeOf(string keyspace, string key) => MapOf(keyspace).Find(Route(keyspace, key));
