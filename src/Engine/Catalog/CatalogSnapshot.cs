@@ -33,6 +33,7 @@ internal sealed class CatalogSnapshot
         ApiKeys = rows.ApiKeys.ToFrozenDictionary(key => key.Id, StringComparer.Ordinal);
         HadFirstKey = rows.HadFirstKey;
         RevokedKeys = rows.RevokedKeys;
+        DeletedCommits = rows.DeletedCommits;
         BackupJobs = rows.BackupJobs;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
         LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
@@ -109,6 +110,8 @@ internal sealed class CatalogSnapshot
         public bool HadFirstKey { get; set; }
 
         public RevokedKeysRow RevokedKeys { get; set; } = new([]);
+
+        public DeletedCommitsRow DeletedCommits { get; set; } = new([], Timestamp.Zero);
     }
 
     /// <summary>Version of the catalog row: grows with every change of anything in the catalog.</summary>
@@ -137,6 +140,8 @@ internal sealed class CatalogSnapshot
     public bool HadFirstKey { get; }
 
     public RevokedKeysRow RevokedKeys { get; }
+
+    public DeletedCommitsRow DeletedCommits { get; }
 
     /// <summary>Operations that run, and the last that ended.</summary>
     public IReadOnlyList<OperationRow> Operations { get; }
@@ -380,6 +385,9 @@ internal sealed class CatalogSnapshot
                     break;
                 case "" when key == MetaRows.RevokedKeysKey:
                     known.RevokedKeys = row.As<RevokedKeysRow>();
+                    break;
+                case "" when key == MetaRows.DeletedCommitsKey:
+                    known.DeletedCommits = row.As<DeletedCommitsRow>();
                     break;
                 case MetaRows.KeyspacePrefix:
                     known.Keyspaces.Add(row.As<KeyspaceRow>());

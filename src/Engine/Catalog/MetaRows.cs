@@ -165,6 +165,7 @@ internal static class MetaRows
     public const string BalancerKey = "balancer";
     public const string FirstKeyKey = "firstkey";
     public const string RevokedKeysKey = "revokedkeys";
+    public const string DeletedCommitsKey = "deletedcommits";
 
     public static string KeyspaceKey(string name) => KeyspacePrefix + name;
 
@@ -216,6 +217,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(ApiKey))]
 [JsonSerializable(typeof(FirstKeyRow))]
 [JsonSerializable(typeof(RevokedKeysRow))]
+[JsonSerializable(typeof(DeletedCommitsRow))]
 [JsonSerializable(typeof(RangeDescriptor))]
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]

@@ -32,6 +32,8 @@ internal sealed record SearchReach(IReadOnlyList<KeyScope>? Scopes, bool IsOwner
         return TransactionOwner.IsSigned(transaction, database, nodes, owners) ? new(key.Scopes, IsOwner: false) : null;
     }
 
+    public bool Includes(string keyspace) => Scopes is null || Scopes.Any(scope => scope.Keyspace == keyspace);
+
     public bool Includes(KeyspaceDescriptor keyspace, RangeDescriptor range) =>
         Scopes is null
         || Scopes.Any(scope =>

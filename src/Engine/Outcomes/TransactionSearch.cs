@@ -18,6 +18,7 @@ namespace GrainDb.Engine.Outcomes;
 /// Invariant: the search rules a commit out only if it has asked every range within the caller's
 /// <see cref="SearchReach"/>, and none can decide any more. That is so after the deadline, while ranges still remember.
 /// It is also so once every range has fenced the transaction (docs/protocols/transactions.md, "Giving up").
+/// The catalog answers for the ranges that are deleted, and for those that are still to come.
 /// </para>
 /// </summary>
 internal sealed class TransactionSearch(
@@ -186,12 +187,7 @@ internal sealed class TransactionSearch(
         if (!reach.IsConclusive)
             return Unknown(transaction, "it may have committed outside the scopes of this API key");
         return answer.HasAskedAll
-            ? new TransactionView(
-                transaction,
-                TransactionStatus.Aborted,
-                Timestamp.Zero,
-                "its deadline is over and it was never committed"
-            )
+            ? RuleOut(transaction, reach, "its deadline is over and it was never committed")
             : Unknown(transaction, "not every range could be asked now");
     }
 
@@ -211,6 +207,9 @@ internal sealed class TransactionSearch(
             return Unknown(transaction, "its coordinator is lost, and there was no time to ask the ranges");
         try
         {
+            var excludesLater =
+                reach.Scopes is []
+                || await TryExcludeLaterKeyspacesAsync(transaction, new(time, budget.Left / 2), cancellationToken);
             var answer = await AskRangesAsync(
                 transaction,
                 reach,
@@ -225,13 +224,8 @@ internal sealed class TransactionSearch(
                 return new TransactionView(transaction, TransactionStatus.Aborted, Timestamp.Zero, Aborted);
             if (answer.IsPrepared)
                 return Unknown(transaction, "its coordinator is lost; it is being decided");
-            return answer.HasAskedAll
-                ? new TransactionView(
-                    transaction,
-                    TransactionStatus.Aborted,
-                    Timestamp.Zero,
-                    "its coordinator was lost before the commit"
-                )
+            return answer.HasAskedAll && excludesLater
+                ? RuleOut(transaction, reach, "its coordinator was lost before the commit")
                 : Unknown(transaction, "its coordinator is lost, and not every range could be asked now");
         }
         finally
@@ -239,6 +233,45 @@ internal sealed class TransactionSearch(
             _fences.Release();
         }
     }
+
+    /// <summary>
+    /// Raises the catalog's version above <see cref="TransactionDeadline.ForKeyspaces"/>. A keyspace that cannot be
+    /// fenced yet then cannot commit the transaction alone. One write serves all transactions of a lost node.
+    /// </summary>
+    private async Task<bool> TryExcludeLaterKeyspacesAsync(
+        TransactionId transaction,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var bound = TransactionDeadline.ForKeyspaces(transaction);
+        do
+        {
+            if (
+                !IsAbove()
+                && clock.Now() > bound
+                && !await CatalogCalls.TryAsync(WriteAsync, budget.Left, time, cancellationToken)
+            )
+                return false;
+        } while (!IsAbove() && await budget.TryPauseAsync(Pause, cancellationToken));
+
+        return IsAbove();
+
+        bool IsAbove() => catalog.Current?.Version > bound;
+
+        async Task WriteAsync(CancellationToken token)
+        {
+            var view = await catalog.RefreshAsync(token);
+            if (view.Version <= bound)
+                await catalog.TryWriteAsync(view, [], token);
+        }
+    }
+
+    /// <summary>The answer when no range that is left has committed the transaction, or ever will.</summary>
+    private TransactionView RuleOut(TransactionId transaction, SearchReach reach, string why) =>
+        catalog.Current?.DeletedCommits.MayInclude(transaction.Began, reach.Includes) == true
+            ? Unknown(transaction, "it may have committed in a keyspace that has been deleted since")
+            : new(transaction, TransactionStatus.Aborted, Timestamp.Zero, why);
 
     private async Task<bool> TryEnterFencesAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {

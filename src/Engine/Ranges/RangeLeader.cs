@@ -210,6 +210,9 @@ public sealed partial class RangeLeader
     /// <inheritdoc/>
     public ValueTask<Failure?> CloseAsync() => Decisions.CloseAsync();
 
+    /// <inheritdoc/>
+    public ValueTask<RangeDecision> FindLastCommitAsync() => Decisions.FindLastCommitAsync();
+
     /// <summary>Answers for the indexer that runs beside this leader; null if none does.</summary>
     internal Func<IndexCatchUp, ValueTask<IndexProgress>>? Indexer { get; set; }
 

@@ -118,6 +118,10 @@ public sealed class TransactionDecisions
         return null;
     }
 
+    /// <summary>See <see cref="IKeyRange.FindLastCommitAsync"/>.</summary>
+    public ValueTask<RangeDecision> FindLastCommitAsync() =>
+        _leadership.RunAsync<RangeDecision>(_ => new RangeDecision { Outcome = State.Commits.FindLastCommit() });
+
     /// <summary>
     /// Returns the outcome of a transaction in this range. If it is unknown here, the range durably refuses to prepare
     /// or commit it from now on. A prepared transaction waits for its decision. If every range has fenced a

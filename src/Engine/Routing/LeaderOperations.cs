@@ -48,6 +48,9 @@ internal abstract class LeaderOperations : IKeyRange
 
     public ValueTask<Failure?> CloseAsync() => AskAsync(0, static (leader, _) => leader.CloseAsync());
 
+    public ValueTask<RangeDecision> FindLastCommitAsync() =>
+        AskAsync(0, static (leader, _) => leader.FindLastCommitAsync());
+
     public ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) =>
         AskAsync(request, static (leader, asked) => leader.CatchUpAsync(asked));
 

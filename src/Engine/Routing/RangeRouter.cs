@@ -43,6 +43,12 @@ internal sealed partial class RangeRouter(
     public ValueTask<Failure?> CloseAsync(RangeId range, TimeSpan timeout, CancellationToken cancellationToken) =>
         RunAsync(RequestKind.Read, _ => Leader(range).CloseAsync(), timeout, cancellationToken);
 
+    public ValueTask<RangeDecision> FindLastCommitAsync(
+        RangeId range,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RunAsync(RequestKind.Read, _ => Leader(range).FindLastCommitAsync(), timeout, cancellationToken);
+
     /// <summary>Runs a read or a step until it succeeds, fails for good, or the time is up.</summary>
     /// <param name="kind">What it may do.</param>
     /// <param name="attempt">Finds its range in the view, and asks it.</param>

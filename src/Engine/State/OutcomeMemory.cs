@@ -52,6 +52,9 @@ internal sealed class OutcomeMemory(int maxCount)
     /// </summary>
     public Timestamp? Find(TransactionId id) => _outcomes.TryGetValue(id, out var commit) ? commit : null;
 
+    /// <summary>Returns the highest commit timestamp; zero if there is none.</summary>
+    public Timestamp FindLastCommit() => _outcomes.Values.Aggregate(_removedUpTo, Timestamp.Later);
+
     /// <summary>
     /// Whether a transaction's commit may have been removed early, so that a missing outcome proves nothing. A full
     /// memory from a checkpoint may also have lost outcomes older than its oldest one.

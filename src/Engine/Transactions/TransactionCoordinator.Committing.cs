@@ -171,6 +171,9 @@ public sealed partial class TransactionCoordinator
                 Of(routes!, range).Reads = read;
         }
 
+        // Another node may have given the transaction up, and later keyspaces have no fence that says so.
+        if (works.Values.All(part => part.LedAfter > TransactionDeadline.ForKeyspaces(Id)))
+            return ([], OlderThanKeyspaces);
         return (
             [
                 .. works.Select(work =>
@@ -188,8 +191,19 @@ public sealed partial class TransactionCoordinator
         }
     }
 
+    private Failure OlderThanKeyspaces =>
+        Failure.NotApplied(
+            ErrorCode.TransactionConflict,
+            $"transaction {Id} began before the keyspaces that it writes were created; try again"
+        ) with
+        {
+            Conflict = ConflictReason.Aborted,
+        };
+
     private sealed class Part(KeyspaceDescriptor keyspace)
     {
+        public Timestamp LedAfter => keyspace.LedAfter;
+
         public List<KeyWrite> Writes { get; } = [];
 
         public RangeReads? Reads { get; set; }

@@ -18,6 +18,13 @@ public static class TransactionDeadline
     /// <summary>Returns the deadline.</summary>
     public static Timestamp Of(TransactionId transaction) => transaction.Began.Add(Span);
 
+    /// <summary>
+    /// A commit must include a keyspace that could be led after a version of the catalog up to this one. Each keyspace
+    /// that was created before the transaction began is such, whichever clock was ahead.
+    /// </summary>
+    internal static Timestamp ForKeyspaces(TransactionId transaction) =>
+        transaction.Began.Add(HybridLogicalClock.DefaultMaxOffset);
+
     /// <summary>Returns until when the deciding range remembers a commit at least.</summary>
     public static Timestamp RememberedUntil(TransactionId transaction) =>
         Of(transaction).Add(TransactionLimits.RetryWindow);

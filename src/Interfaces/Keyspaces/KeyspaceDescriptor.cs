@@ -119,6 +119,13 @@ public sealed record KeyspaceDescriptor
     [Id(16), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<IndexDefinition>? Indexes { get; init; }
 
+    /// <summary>
+    /// The last version of the catalog in which its ranges could have no leaders yet. Zero if a node before 0.5.0
+    /// created or changed it, and in the answer to its creation.
+    /// </summary>
+    [Id(17), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp LedAfter { get; init; }
+
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);
 }

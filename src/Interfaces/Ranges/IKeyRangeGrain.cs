@@ -94,6 +94,13 @@ public interface IKeyRange
     [Alias("close")]
     ValueTask<Failure?> CloseAsync();
 
+    /// <summary>
+    /// Returns as its outcome the last commit of a transaction that the range has decided and still remembers; zero for
+    /// none. For a closed range, no later one can come.
+    /// </summary>
+    [Alias("last-commit")]
+    ValueTask<RangeDecision> FindLastCommitAsync() => throw new NotSupportedException();
+
     /// <summary>Asks the indexer that runs at the leader of an index's first range.</summary>
     [Alias("catch-up")]
     ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) => throw new NotSupportedException();

@@ -55,6 +55,8 @@ internal sealed class FakeMetaLeader : SilentRange
     /// <summary>Somebody else changes a row between a node's look and its own change.</summary>
     public void Interfere() => _version = _version.Next;
 
+    public void ChangeAt(Timestamp version) => _version = version;
+
     public void Replace(Dictionary<string, byte[]> rows)
     {
         _rows.Clear();

@@ -37,6 +37,8 @@ public sealed class ScopedSearchTests : IDisposable
             _ranges.Meta.Put(MetaRows.ApiKeyPrefix + id, key);
         }
 
+        // Giving up needs a catalog that has changed since the transaction began.
+        _ranges.Meta.ChangeAt(_ranges.Clock.Now().Add(TimeSpan.FromSeconds(1)));
         _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left]);
         _search = new(
             _ranges.Cache,
@@ -88,6 +90,19 @@ public sealed class ScopedSearchTests : IDisposable
 
         Assert.Equal(TransactionStatus.Aborted, found!.Status);
         Assert.Equal([$"find {FakeRanges.Left}", $"fence {FakeRanges.Left}"], _ranges.Searches.Distinct());
+    }
+
+    [Theory]
+    [InlineData("wide", TransactionStatus.Unknown)]
+    [InlineData("other", TransactionStatus.Aborted)]
+    public async Task Only_a_deleted_keyspace_within_the_scopes_leaves_a_doubt(string name, TransactionStatus expected)
+    {
+        await _ranges.Cache.RefreshAsync(Token);
+        var id = Signed(Writer);
+        _ranges.Meta.Put(MetaRows.DeletedCommitsKey, _ranges.Cache.Current!.DeletedCommits.With(name, id.Began.Next));
+        _ranges.Time.Advance(TransactionDeadline.Span + TimeSpan.FromSeconds(1));
+
+        Assert.Equal(expected, (await _search.FindDecisionAsync(id, Writer, Patience, Token))!.Status);
     }
 
     [Fact]

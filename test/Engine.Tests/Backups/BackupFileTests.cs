@@ -166,7 +166,7 @@ public sealed class BackupFileTests : IDisposable
             .GetProperties()
             .Where(member => member.CanWrite && Equals(member.GetValue(read), member.GetValue(usual)));
         Assert.Equal(
-            [nameof(usual.FailedOverAt), nameof(usual.Generation), nameof(usual.RestoredTo)],
+            [nameof(usual.FailedOverAt), nameof(usual.Generation), nameof(usual.LedAfter), nameof(usual.RestoredTo)],
             notSaved.Select(member => member.Name).Order(StringComparer.Ordinal)
         );
     }

@@ -152,8 +152,10 @@ internal sealed class KeyspaceCatalog(
                         ErrorCode.KeyspaceExists,
                         $"keyspace '{keyspace.Name}' exists with another configuration"
                     );
+
+                // The answer for repetitions was stored before LedAfter was known, and this one must equal it.
                 if (existing.State is KeyspaceState.Active or KeyspaceState.Restoring)
-                    return new KeyspaceChange(existing.Keyspace, begun, IsRepeated: false);
+                    return new KeyspaceChange(existing.Keyspace with { LedAfter = default }, begun, IsRepeated: false);
                 begun |= await job.AdvanceAsync(snapshot, existing, cancellationToken);
             }
             catch (Exception exception) when (begun || IsUnknown(exception))

@@ -2,8 +2,10 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Jobs.Keyspaces;
@@ -86,31 +88,27 @@ internal sealed partial class KeyspaceJob(
                 if (await TryPlaceAgainAsync(snapshot, map, cancellationToken))
                     return false;
                 await replicas.MakeAsync(snapshot, map, cancellationToken);
-                return await MarkAsync(map.Keyspace.RestoredTo.IsZero ? KeyspaceState.Active : KeyspaceState.Restoring);
+                var state = map.Keyspace.RestoredTo.IsZero ? KeyspaceState.Active : KeyspaceState.Restoring;
+                return await WriteAsync([MetaChange.Put(map.Keyspace with { LedAfter = snapshot.Version }, state)]);
             case KeyspaceState.Deleting:
                 await RequireMajoritiesAsync(
                     map,
                     "the nodes finish that when every range has a majority",
                     cancellationToken
                 );
-                if (await TryCloseAsync(map, cancellationToken))
-                    await MarkAsync(KeyspaceState.Closed);
+                if (await TryCloseAsync(snapshot, map, cancellationToken) is { } lastCommit)
+                    await WriteAsync(RowsOfClosed(snapshot, map.Keyspace, lastCommit));
                 return false;
             case KeyspaceState.Closed:
                 await replicas.RetireAsync(snapshot, map, cancellationToken);
                 var (rows, isLast) = KeyspaceRemoval.Next(snapshot, map);
-                return await catalog.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken) && isLast;
+                return await WriteAsync(rows) && isLast;
             default:
                 throw new ArgumentException($"keyspace '{map.Keyspace.Name}' is {map.State}", nameof(map));
         }
 
-        Task<bool> MarkAsync(KeyspaceState state) =>
-            catalog.TryChangeAsync(
-                snapshot,
-                snapshot.Catalog,
-                [MetaChange.Put(map.Keyspace, state)],
-                cancellationToken
-            );
+        Task<bool> WriteAsync(IEnumerable<MetaChange> changes) =>
+            catalog.TryChangeAsync(snapshot, snapshot.Catalog, changes, cancellationToken);
     }
 
     /// <inheritdoc cref="MajorityCheck.RequireAsync" path="/exception"/>
@@ -131,6 +129,20 @@ internal sealed partial class KeyspaceJob(
 
     private static bool IsUnfinished(KeyspaceState state) =>
         state is not (KeyspaceState.Active or KeyspaceState.Restoring);
+
+    private static IEnumerable<MetaChange> RowsOfClosed(
+        CatalogSnapshot snapshot,
+        KeyspaceDescriptor keyspace,
+        Timestamp lastCommit
+    )
+    {
+        yield return MetaChange.Put(keyspace, KeyspaceState.Closed);
+        if (!lastCommit.IsZero)
+            yield return MetaChange.Put(
+                MetaRows.DeletedCommitsKey,
+                snapshot.DeletedCommits.With(keyspace.Name, lastCommit)
+            );
+    }
 
     private async Task FinishAsync(string name, CancellationToken stopping)
     {
@@ -183,18 +195,22 @@ internal sealed partial class KeyspaceJob(
     }
 
     /// <summary>
-    /// Returns false if another node has closed the ranges meanwhile. They then get no leader, and this node would wait
-    /// for one in vain.
+    /// Returns the last commit that the ranges remember, or zero. Returns null if another node has closed them
+    /// meanwhile. They then get no leader, and this node would wait for one in vain.
     /// </summary>
-    private async Task<bool> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
+    private async Task<Timestamp?> TryCloseAsync(
+        CatalogSnapshot based,
+        KeyspaceMap map,
+        CancellationToken cancellationToken
+    )
     {
+        var lastCommit = Timestamp.Zero;
         using var needed = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var token = needed.Token;
         Action giveUp = needed.Cancel; // CancelAsync would leave the caller's context
         foreach (var ranges in map.Keyspace.Family == KeyspaceFamily.Strong ? map.Ranges.Chunk(MaxClosing) : [])
         {
-            var closing = Task.WhenAll(
-                ranges.Select(range => closer.CloseAsync(range.Id, CloseTimeout, needed.Token).AsTask())
-            );
+            var closing = Task.WhenAll(ranges.Select(range => CloseAsync(range.Id)));
             while (await Task.WhenAny(closing, Task.Delay(WatchInterval, time, cancellationToken)) != closing)
             {
                 var snapshot = await catalog.RefreshAsync(cancellationToken);
@@ -204,14 +220,23 @@ internal sealed partial class KeyspaceJob(
                 )
                 {
                     giveUp();
-                    return false;
+                    return null;
                 }
             }
 
-            if ((await closing).OfType<Failure>().FirstOrDefault() is { } failure)
-                throw new GrainDbException(failure);
+            foreach (var closed in await closing)
+            {
+                if (closed.Failure is { } failure)
+                    throw new GrainDbException(failure);
+                lastCommit = Timestamp.Later(lastCommit, closed.Outcome.GetValueOrDefault());
+            }
         }
 
-        return true;
+        return lastCommit;
+
+        async Task<RangeDecision> CloseAsync(RangeId range) =>
+            await closer.CloseAsync(range, CloseTimeout, token) is { } failure ? RangeDecision.Failed(failure)
+            : based.AllNodesKnow(NodeRow.FormatOf050) ? await closer.FindLastCommitAsync(range, CloseTimeout, token)
+            : new();
     }
 }
