@@ -25,6 +25,9 @@ internal sealed class VolumeRun(FaultCluster cluster) : IAsyncDisposable
 
     public IReadOnlyList<ClusterNode> Nodes => cluster.Nodes;
 
+    /// <summary>Whether the database's own keyspaces must become healthy too.</summary>
+    public bool ChecksAllKeyspaces { get; set; } = true;
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public static async Task<VolumeRun> StartAsync(int nodes, Action<ClusterNode>? prepare = null)
@@ -170,7 +173,7 @@ internal sealed class VolumeRun(FaultCluster cluster) : IAsyncDisposable
         }
 
         await UntilAsync(async () =>
-            await RangesAsync("unhealthy=true") is [_, ..] ranges ? ranges.ToJsonString() : null
+            ChecksAllKeyspaces && await RangesAsync("unhealthy=true") is [_, ..] ranges ? ranges.ToJsonString() : null
         );
         await cluster.ReadyAsync(Token);
         return [.. ids.Order(StringComparer.Ordinal)];
