@@ -80,7 +80,7 @@ public sealed class OneRequestTransaction
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
         HashSet<TransactionId>? used = null;
-        var (needsSnapshot, hasLostSnapshot, hasLookedUp) = (false, false, false);
+        var (needsSnapshot, hasLostSnapshot) = (false, false);
         for (var failed = 1; ; failed++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
@@ -118,11 +118,7 @@ public sealed class OneRequestTransaction
             if (needsSnapshot)
                 continue;
             hasLostSnapshot |= result.Failure is { Conflict: ConflictReason.Snapshot };
-
-            // Further conflicts are not worth a question each.
-            if (!hasLookedUp || result.Failure is not { Code: ErrorCode.TransactionConflict })
-                result = await StampLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
-            hasLookedUp = true;
+            result = await StampLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
             if (
                 result.Failure
                 is not {
