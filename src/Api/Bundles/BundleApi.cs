@@ -135,6 +135,7 @@ internal sealed class BundleApi(
             if (left == 0 && !response.HasStarted)
                 response.ContentLength = output.Length;
             await response.BodyWriter.WriteAsync(output.Written, context.RequestAborted);
+            await SocketThreadMiddleware.LeaveAsync(); // the socket ends the wait for a slow reader
             output.Clear();
         }
     }

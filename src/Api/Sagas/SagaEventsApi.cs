@@ -139,7 +139,9 @@ internal sealed class SagaEventsApi(ISagaStore sagas, ApiOptions options, NodeSt
             return !flushing.Result.IsCompleted;
         try
         {
-            return !(await flushing.AsTask().WaitAsync(SlowReaderTimeout, time, ending)).IsCompleted;
+            var flushed = await flushing.AsTask().WaitAsync(SlowReaderTimeout, time, ending);
+            await SocketThreadMiddleware.LeaveAsync(); // the socket ends the wait for a slow reader
+            return !flushed.IsCompleted;
         }
         catch (TimeoutException)
         {
