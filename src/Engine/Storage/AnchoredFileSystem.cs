@@ -84,8 +84,10 @@ internal sealed class AnchoredFileSystem(IWalFileSystem inner) : IWalFileSystem
                 ? inner
                 : throw new WalIOException("read", path, 0, "this is another data directory now; restart the node");
         }
-        catch (Exception exception) when (exception is FileNotFoundException or WalCorruptionException)
+        catch (Exception exception)
+            when (exception is FileNotFoundException or WalCorruptionException or WalIOException { Operation: "pread" })
         {
+            // As a failed read, it would pass for a bad sector in the caller's own file.
             throw new WalIOException("open", path, NoSuchFile, "the data volume is away");
         }
     }

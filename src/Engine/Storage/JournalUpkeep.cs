@@ -51,11 +51,11 @@ internal sealed class JournalUpkeep(
     /// <summary>Emptying also removes the records of deleted replicas from the disk.</summary>
     private void Restart(Journal journal)
     {
+        storage.RenewLock();
         journal.Empty();
         _hasDeletions = false;
         if (storage.Room.CheckRoom(FreeLaps * journal.Sizes.LapBytes) is not null)
             return;
-        storage.RenewLock();
         storage.CreateJournal();
         journal.Start(secrets());
     }

@@ -133,7 +133,7 @@ internal sealed class Tails(
             return damage.Message;
         }
 
-        if (Reaches(tail.Place) && TryPlace(tail, owner))
+        if (TryPlace(tail, owner))
             return null;
         if (files.ListFiles(DirectoryOf(range)) is [])
             throw new FileNotFoundException($"{DirectoryOf(range)} has no files");
@@ -144,20 +144,17 @@ internal sealed class Tails(
         return $"the log of range {range} ends before its parked tail";
     }
 
-    /// <summary>The log may be an older copy from an operator. A tail behind a gap would spoil it.</summary>
-    private bool Reaches(TailPlace place) =>
-        ScanLast(place.Range) is { } last && (last.Header.FirstLsn != place.Segment || last.End >= place.Offset);
-
-    /// <returns>False if the log lacks the tail's segment.</returns>
+    /// <returns>False if the log ends before the tail's place, as an older copy from an operator does.</returns>
     private bool TryPlace(JournalTail tail, ReplicaManifest.Entry owner)
     {
-        var (place, range) = (tail.Place, tail.Place.Range);
+        var place = tail.Place;
+        if (ScanLast(place.Range) is not { } last || (last.Header.FirstLsn == place.Segment && last.End < place.Offset))
+            return false;
         using var records = tail.ToBatch();
 
         // A damaged journal may have lost the mark that made this tail void. So the tail must overwrite nothing.
-        if (owner.HasForgotten && ScanLast(range) is var last && (last is null || !place.IsEndOf(last, records)))
-            return last is not null;
-        return place.TryWrite(files, DirectoryOf(range), records);
+        return (owner.HasForgotten && !place.IsEndOf(last, records))
+            || place.TryWrite(files, DirectoryOf(place.Range), records);
     }
 
     /// <returns>Null if the log has no readable last segment.</returns>

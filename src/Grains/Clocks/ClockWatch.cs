@@ -71,7 +71,9 @@ internal sealed class ClockWatch(
 
     /// <summary>Why a clock keeps this node from serving; null if none does.</summary>
     public string? NotReadyReason =>
-        !databaseTime.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
+        _began is null && !databaseTime.IsSettled
+            ? "waiting for clock.json; delete it if the log says that it stays unreadable"
+        : !databaseTime.IsSettled ? Describe(_verdict) ?? "waiting for the clocks of a majority of the nodes"
         : _verdict.FindOff(node.Name) is { } off ? $"{Describe(off)}; correct the clock, and the node serves again"
         : null;
 

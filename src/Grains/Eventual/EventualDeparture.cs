@@ -177,13 +177,21 @@ internal sealed class EventualDeparture(
         var verdict = await DecideAsync(left.Move, partition, replica, cancellationToken);
         if (verdict.Step == DepartureStep.SetAside)
         {
-            // First, so that no crash leaves the files aside without a word.
             var path = storage.AsidePathOf(range, replica);
             if (verdict.Refused > 0)
+            {
+                // First, so that no crash leaves the files aside without a word.
                 EventualHostLog.SetAside(logger, range, partition.Range.Keyspace, verdict.Refused, path);
+                await host.SetAsideAsync(range, replica);
+            }
             else
-                NodeStorageLog.DamagedSetAside(logger, range, path);
-            await host.SetAsideAsync(range, replica);
+            {
+                await host.SetAsideIfLostAsync(range, replica, () =>
+                    NodeStorageLog.DamagedSetAside(logger, range, path)
+                );
+                if (host.IdOf(range) == replica)
+                    verdict = new(DepartureStep.Wait, "its directory has just come back");
+            }
         }
         else if (
             verdict.Step == DepartureStep.Delete

@@ -158,13 +158,25 @@ public sealed class ParkedTailTests : IDisposable
     }
 
     [Fact]
-    public void A_parked_tail_does_not_spoil_an_older_copy_of_its_log()
+    public void A_volume_whose_reads_fail_does_not_pass_for_a_bad_sector()
+    {
+        _rig.Absence = new(Node, AbsenceKind.Failing) { AfterCalls = 2 }; // the anchor opens, and has its length
+
+        var failure = Assert.Throws<WalIOException>(() => _rig.Storage.Files.Create($"{First}/probe"));
+
+        Assert.Equal("open", failure.Operation);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_tail_does_not_spoil_an_older_copy_of_its_log(bool isParked)
     {
         var segment = $"{First}/{WalFileNames.Segment(new(1))}";
         var older = _rig.Disk.ReadAll(segment);
         _rig[0].Spill();
         _rig.Write(All);
-        _rig.Absence = new(First, AbsenceKind.Failing);
+        _rig.Absence = new(isParked ? First : Node, AbsenceKind.Failing);
         _rig.Storage.Close();
         DurableFile.Replace(_rig.Disk, segment, older);
 
