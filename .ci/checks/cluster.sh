@@ -4,6 +4,8 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=.ci/programs.sh
 . "$root/.ci/programs.sh"
+# shellcheck source=.ci/pages.sh
+. "$root/.ci/pages.sh"
 
 load_seconds=8 # a load fails if nothing gets through in its time, and a busy machine can stand still for five seconds
 graindb=$root/src/Silo/bin/Debug/net10.0/graindb
@@ -27,6 +29,28 @@ first_program() { # the one that README.md shows, on this check's address
     [ "$(dotnet run "$scratch/hello.cs" | tail -n 1)" = 7 ]
 }
 
+first_test() { # the one that README.md shows is the one that `dotnet test` runs
+    local shown
+    shown=$(code_of README.md csharp | sed -n '/GrainDbCluster/,$p')
+    [[ $(sed 's/^ *//' "$root/test/Testing.Tests/ExampleTests.cs") == *"${shown:?}"* ]]
+}
+
+systems() { # heading...
+    local heading
+    for heading; do follow docs/systems.md "$heading"; done
+}
+
+regions() {
+    local options
+    read -ra options < <(code_of docs/systems.md '' Regions | sed 's/.* -- //')
+    start regions "$graindb" "${options[@]}" --http http://127.0.0.1:0
+    await regions 'graindb region name=' 2
+    addresses="s|localhost:8080|$(sed -n 's/^graindb region name=eu http=//p' regions.log)|"
+    addresses+="; s|localhost:8081|$(sed -n 's/^graindb region name=us http=//p' regions.log)|"
+    systems Regions
+    crash regions
+}
+
 survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged write read back
     local history=$scratch/history.jsonl
     start recorder "$loadtool" record --endpoints "$database" --history "$history" \
@@ -43,7 +67,12 @@ survives_kill() { # writes, kill -9 in their middle, restart, every acknowledged
 }
 
 try "a cluster starts" start_database "$graindb"
+addresses="s|localhost:8080|$database|"
+try "the curl lines of README.md" follow README.md Start
+try "the test of README.md" first_test
 try "the program of README.md" first_program
+try "the curl lines of keys.md" follow docs/keys.md 'Over HTTP'
+try "the curl lines of quorums, saga, MVCC and log" systems Quorums Saga MVCC 'Write-ahead log'
 try "the sample data set loads" "$root/deploy/load-sample.sh" "$database"
 try "the tour" "$root/docs/tour.sh" "$database"
 try "a bank loses no money" dotnet run "$root/docs/samples/bank/bank.cs" -- --url "$database" --seconds "$load_seconds"
@@ -51,5 +80,7 @@ try "transfers within a range keep the sum" transfers 1
 try "transfers across ranges keep the sum" transfers 2
 try "64 clients race for one key" "$loadtool" race --endpoints "$database" --clients 64 --attempts 10000
 try "acknowledged writes survive kill -9" survives_kill
+try "those after the crash, and those of the ring" systems 'After a crash' Ring
 try "SIGTERM drains and exits 0" stop database
+try "the curl lines of regions" regions
 echo "$tried passed, 0 failed"

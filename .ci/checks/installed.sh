@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # installed.sh DIRECTORY: uses the packages there as a new user does. Commands and code come from the READMEs inside
 # the packages. Addresses and the path for ARTIFACTS differ, and a fragment gets another README's program around it.
+# The guides and the tutorial come from docs.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 ARTIFACTS=$(cd "$1" && pwd)
@@ -8,6 +9,8 @@ export ARTIFACTS
 command -v unzip >/dev/null || { echo "unzip is missing"; exit 77; }
 # shellcheck source=.ci/programs.sh
 . "$root/.ci/programs.sh"
+# shellcheck source=.ci/pages.sh
+. "$root/.ci/pages.sh"
 
 # NuGet never looks again at a version that it has cached. So this check has a cache of its own, and borrows only the
 # packages of others.
@@ -32,14 +35,14 @@ type_in() { # package word: runs the blocks of shell commands that begin with th
     commands=$(blocks "$1" bash "text ~ /^$2/") && timeout "$hanging_seconds" bash -euc "$commands" </dev/null
 }
 
-prints_what_it_says() { # command...: runs the client's README on an empty database
+prints_what_it_says() { # command...: runs the client's README and the guides on an empty database
     local line
     start_database graindb
-    type_in GrainDb.Client curl
-    DATABASE=$database timeout "$hanging_seconds" "$@" >"$scratch/client.log" 2>&1 || fail "the client's README failed"
+    addresses="s|localhost:8080|$database|" follow docs/sagas.md 'In C#'
+    DATABASE=$database timeout "$hanging_seconds" "$@" >"$scratch/client.log" 2>&1 || fail "the client's code failed"
     grep -q '// prints: ' Program.cs
     while IFS= read -r line; do
-        grep -qxF -- "$line" "$scratch/client.log" || fail "the client's README did not print '$line'"
+        grep -qxF -- "$line" "$scratch/client.log" || fail "the client's code did not print '$line'"
     done < <(sed -n 's|.*// prints: ||p' Program.cs)
     stop database
 }
@@ -71,13 +74,27 @@ echo "--- GrainDb.Client, after $SECONDS s"
 mkdir "$scratch/client" && cd "$scratch/client"
 type_in GrainDb.Client dotnet
 blocks GrainDb.Client csharp 'text ~ /JsonSerializerContext/' >ShopJson.cs
-blocks GrainDb.Client csharp 'text !~ /JsonSerializerContext|^builder/' |
-    sed "s|\"$database\"|Environment.GetEnvironmentVariable(\"DATABASE\")!|" >Program.cs
+{
+    blocks GrainDb.Client csharp 'text !~ /JsonSerializerContext|^builder/'
+    for guide in keys transactions changes eventual sagas; do # static, so that each stands alone
+        echo "await Run_$guide(); static async Task Run_$guide() {"
+        code_of "docs/$guide.md" csharp 'In C#' | sed '/^using GrainDb.Client;$/d'
+        echo '}'
+    done
+} | sed 's|GrainDbClient("[^"]*")|GrainDbClient(Environment.GetEnvironmentVariable("DATABASE")!)|' >Program.cs
 dotnet build --no-restore -warnaserror
 if grep -qi orleans obj/project.assets.json; then fail "the client depends on Orleans"; fi
 prints_what_it_says dotnet run --no-build
 
 echo "--- GrainDb.Client trimmed, after $SECONDS s"
+# The guides use reflection. Here their calls get generated descriptions, as the README says.
+sed -Ei 's/<long>\(("\w+")\)/(\1, ShopJson.Default.Int64)/
+    s/<string>\(("\w+")\)/(\1, ShopJson.Default.String)/
+    s/<string\[\]>\(("\w+")\)/(\1, ShopJson.Default.StringArray)/
+    s/new \{ lines.*\}/new Basket([new("apple", 2)]), ShopJson.Default.Basket/
+    s/"by card"/&, ShopJson.Default.String/' Program.cs
+sed -i '/typeof(Order)/{p; s/Order/Basket/p; s/Basket/long/p; s/long/string[]/}' ShopJson.cs
+echo 'public record Basket(Line[] Lines); public record Line(string Sku, int Quantity);' >>ShopJson.cs
 # As a root, all of the client is examined, also what the README does not call.
 sed -i 's|</Project>|<ItemGroup><TrimmerRootAssembly Include="GrainDb.Client" /></ItemGroup>&|' client.csproj
 dotnet publish --use-current-runtime -p:PublishTrimmed=true -p:TreatWarningsAsErrors=true --output "$scratch/trimmed"
@@ -126,6 +143,9 @@ crash database
 restart_database graindb
 visit 2
 stop database
+
+echo "--- the tutorial, after $SECONDS s"
+"$root/.ci/checks/tutorial.sh"
 
 echo "--- streams and event sourcing on the lowest Orleans, after $SECONDS s"
 mkdir "$scratch/bell" && cd "$scratch/bell"

@@ -1,0 +1,31 @@
+# shellcheck shell=bash disable=SC2154 # the check sets $root, and programs.sh the others
+# For checks that follow a page of the manual as its reader does. Source it after programs.sh.
+
+addresses='' # a script for sed, which replaces the page's addresses with those of the check
+
+code_of() { # page language [heading]: its blocks, or only those between that heading and the next
+    awk -v fence="\`\`\`$2" -v wanted="${3:-}" '
+        /^```/ { fenced = !fenced; taken = fenced && $0 == fence && (wanted == "" || wanted == heading); next }
+        !fenced && sub(/^#+ /, "") { heading = $0 }
+        taken { print; found = 1 }
+        END { if (!found) { print FILENAME " has no such block: " wanted > "/dev/stderr"; exit 1 } }' "$root/$1" |
+        sed "$addresses"
+}
+
+# Each line is a command that must succeed, or `# ` and the output of the one before, where `…` matches any text.
+# The commands run in this shell, so their variables stay, and their background jobs end with the check.
+follow() { # page heading
+    local lines line command pattern
+    lines=$(code_of "$1" bash "$2") || exit
+    while IFS= read -r line; do
+        if [[ $line == '# '* ]]; then
+            pattern=$(sed 's/[][\\*?(]/\\&/g; s/…/*/g' <<<"${line#'# '}")
+            # shellcheck disable=SC2053 # it is a pattern
+            [[ $(<"$scratch/answer.log") == $pattern ]] || fail $'\n'"$1: $command did not answer $line"
+        else
+            command=$line
+            eval "${command//curl /curl -sS --fail-with-body --max-time $hanging_seconds }" \
+                >"$scratch/answer.log" </dev/null || fail $'\n'"$1: $command failed"
+        fi
+    done <<<"$lines"
+}
