@@ -153,6 +153,8 @@ public static class GrainDbApi
             app.UseMiddleware<AuditMiddleware>();
         }
 
+        app.UseMiddleware<UnknownHeaders>();
+        app.Use(UnreadBody.Middleware);
         var services = app.Services;
         var routes = app.MapGroup("").WithCacheControl(Caching.NotStored);
         routes

@@ -1,6 +1,7 @@
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
+using GrainDb.Api.Requests;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -14,6 +15,7 @@ internal static class AdminRoutes
         var group = routes.MapGroup("/v1/admin").WithTags("Administration");
         group
             .MapPost("/gc", (Delegate)api.CollectGarbageAsync)
+            .RefusingJson()
             .WithName("collectGarbage")
             .Needs(Permission.Operator)
             .WithSummary("Collect old versions now")

@@ -32,7 +32,10 @@ internal sealed class BundleApi(
 
     private readonly ProblemMiddleware _get = new(operations.Endpoint("get", keys.GetAsync), logger);
     private readonly ProblemMiddleware _put = new(operations.Endpoint("put", keys.PutAsync), logger);
-    private readonly ProblemMiddleware _delete = new(operations.Endpoint("delete", keys.DeleteAsync), logger);
+    private readonly ProblemMiddleware _delete = new(
+        UnreadBody.Guard(operations.Endpoint("delete", keys.DeleteAsync)),
+        logger
+    );
     private readonly ProblemMiddleware _transact = new(operations.Endpoint("transact", transact.PostAsync), logger);
 
     public void Map(IEndpointRouteBuilder routes)

@@ -19,4 +19,7 @@ internal static partial class ErrorLog
 
     [LoggerMessage(4002, LogLevel.Debug, "Kestrel refused a request: {Reason}")]
     public static partial void Refused(ILogger logger, string reason);
+
+    [LoggerMessage(4003, LogLevel.Warning, "A request has the unknown header {Name}, which this node ignores")]
+    public static partial void UnknownHeader(ILogger logger, string name);
 }

@@ -1,5 +1,6 @@
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.OpenApi;
+using GrainDb.Api.Requests;
 using GrainDb.Api.Telemetry;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -35,6 +36,7 @@ internal static class IntervalRoutes
     private static void MapDelete(IEndpointRouteBuilder routes, RequestDelegate delete) =>
         routes
             .MapKey("POST", delete, inPath: false, "/v1/delete")
+            .RefusingJson()
             .WithName("deleteKeys")
             .WithSummary("Delete keys by prefix or bounds")
             .WithDescription(

@@ -1,5 +1,6 @@
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
+using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -48,6 +49,7 @@ internal static class TopologyRoutes
             .WithErrors(ErrorCode.NodeNotFound);
         group
             .MapPost("/nodes/{name}/decommission", api.DecommissionAsync)
+            .RefusingJson()
             .WithName("decommissionNode")
             .WithSummary("Remove a node for good")
             .WithDescription(
@@ -59,6 +61,7 @@ internal static class TopologyRoutes
             .WithErrors(ErrorCode.NodeNotFound, ErrorCode.WouldLoseReplicas);
         group
             .MapPost("/ring/plan/{id}/commit", api.CommitPlanAsync)
+            .RefusingJson()
             .WithName("commitPlan")
             .WithSummary("Carry out a plan")
             .WithDescription("Exactly as it was made, or not at all.")
