@@ -232,7 +232,7 @@ public sealed class GrainDbClient : IDisposable
         var body = KeyspaceRequest.Write(policy, regions, retention);
         var call = Call.Write(
             HttpMethod.Put,
-            $"/v1/keyspaces/{Uri.EscapeDataString(name)}",
+            $"/v1/keyspaces/{UrlPath.Segment(name)}",
             body: body,
             mediaType: "application/json"
         );
@@ -276,7 +276,7 @@ public sealed class GrainDbClient : IDisposable
     public async Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var escaped = Uri.EscapeDataString(name);
+        var escaped = UrlPath.Segment(name);
         var call = Call.Write(HttpMethod.Delete, $"/v1/keyspaces/{escaped}?confirm={escaped}");
         (await _transport.SendAsync(call.Named("delete_keyspace", name), cancellationToken)).Require();
     }

@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
-using System.Text.Unicode;
+using GrainDb.Client.Http;
 using GrainDb.Shared;
 
 namespace GrainDb.Client;
@@ -68,23 +68,12 @@ public readonly struct Key : IEquatable<Key>
     /// <summary>Returns the path of the key below a route, such as <c>/v1/kv</c>.</summary>
     internal string PathBelow(string route, string keyspace)
     {
-        var path = $"{route}/{Uri.EscapeDataString(keyspace)}";
-        return FitsInPath(_bytes.Span) ? $"{path}/{Uri.EscapeDataString(ToString())}" : $"{path}?key64={ToBase64()}";
+        var path = $"{route}/{UrlPath.Segment(keyspace)}";
+        return UrlPath.Keeps(_bytes.Span) ? $"{path}/{Uri.EscapeDataString(ToString())}" : $"{path}?key64={ToBase64()}";
     }
 
     /// <summary>The key for a message.</summary>
     internal string Quoted => ErrorText.Quote(_bytes.Span);
 
     internal string ToBase64() => Base64Url.EncodeToString(_bytes.Span);
-
-    /// <summary>
-    /// Servers refuse a NUL in a path, and <see cref="Uri"/> resolves dots as relative segments. An empty key must
-    /// reach the server to be refused.
-    /// </summary>
-    private static bool FitsInPath(ReadOnlySpan<byte> key) =>
-        key.Length > 0
-        && Utf8.IsValid(key)
-        && !key.Contains((byte)0)
-        && !key.SequenceEqual("."u8)
-        && !key.SequenceEqual(".."u8);
 }

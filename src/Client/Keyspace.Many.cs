@@ -162,7 +162,7 @@ public sealed partial class Keyspace<T>
     internal async Task<long> CountAsync(KeyRange range, string? asOf, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(range);
-        var path = Call.WithQuery($"/v1/count/{Uri.EscapeDataString(Name)}", range.Bounds);
+        var path = Call.WithQuery($"/v1/count/{UrlPath.Segment(Name)}", range.Bounds);
         path = Call.WithQuery(path, asOf is null ? "" : $"asOf={Uri.EscapeDataString(asOf)}");
         var (count, cursor) = (0L, default(string));
         do
@@ -181,7 +181,7 @@ public sealed partial class Keyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(range);
-        var path = $"/v1/delete/{Uri.EscapeDataString(Name)}?{(range.IsAll ? "all=true" : range.Bounds)}";
+        var path = $"/v1/delete/{UrlPath.Segment(Name)}?{(range.IsAll ? "all=true" : range.Bounds)}";
         var (deleted, cursor) = (0L, default(string));
         do
         {
@@ -206,7 +206,7 @@ public sealed partial class Keyspace<T>
 
     private async Task<ScanPage> ReadPageAsync(string query, string? cursor, CancellationToken cancellationToken)
     {
-        var call = Read(Call.WithCursor($"/v1/kv/{Uri.EscapeDataString(Name)}{query}", cursor)).Named("scan", Name);
+        var call = Read(Call.WithCursor($"/v1/kv/{UrlPath.Segment(Name)}{query}", cursor)).Named("scan", Name);
         return (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.ScanPage);
     }
 

@@ -49,7 +49,7 @@ public sealed partial class Keyspace<T>
     {
         var call = Call.Harmless(
                 HttpMethod.Post,
-                $"/v1/query/{Uri.EscapeDataString(Name)}",
+                $"/v1/query/{UrlPath.Segment(Name)}",
                 body,
                 "application/json",
                 _session
@@ -81,5 +81,5 @@ public sealed partial class Keyspace<T>
     internal string IndexPath(string name) =>
         name is null or "" or "." or ".."
             ? throw new ArgumentException("The name of an index must begin with a letter.", nameof(name))
-            : $"/v1/keyspaces/{Uri.EscapeDataString(Name)}/indexes/{Uri.EscapeDataString(name)}";
+            : $"/v1/keyspaces/{UrlPath.Segment(Name)}/indexes/{UrlPath.Segment(name)}";
 }

@@ -256,7 +256,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     /// <summary>Reads keys in their order. All pages show one snapshot.</summary>
     /// <param name="range">Which keys; all of them by default.</param>
     public Scan<T> ScanAsync(KeyRange? range = null) =>
-        new(_transport, Format, $"/v1/kv/{Uri.EscapeDataString(Name)}", range, path => Read(path).Named("scan", Name));
+        new(_transport, Format, $"/v1/kv/{UrlPath.Segment(Name)}", range, path => Read(path).Named("scan", Name));
 
     /// <summary>Reads the versions of a key that are still stored, the newest first.</summary>
     /// <param name="key">The key.</param>

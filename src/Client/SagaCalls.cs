@@ -96,7 +96,7 @@ internal static class SagaCalls
                     $"The {what} is '{name}', which no URL path can contain."
                 )
             )
-            : Uri.EscapeDataString(name);
+            : UrlPath.Segment(name);
     }
 
     /// <summary>An object of texts, and of a document unless that is empty.</summary>

@@ -64,7 +64,7 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return new(_transport, keyspace.Format, $"{_path}/kv/{Uri.EscapeDataString(keyspace.Name)}", range, path =>
+        return new(_transport, keyspace.Format, $"{_path}/kv/{UrlPath.Segment(keyspace.Name)}", range, path =>
             Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
         )
         {

@@ -26,7 +26,10 @@ internal sealed class SocketThreadMiddleware(RequestDelegate next)
     private static bool IsReadOfOneKey(HttpContext context) =>
         HttpMethods.IsGet(context.Request.Method)
         && KeyTarget.TryParse(context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget, out var target)
-        && target is { Root: KeyRoot.Keys, HasKey: true };
+        && target.Root == KeyRoot.Keys
+        && (
+            target.HasKey || context.Request.QueryString.Value.AsSpan().StartsWith("?key64=", StringComparison.Ordinal)
+        );
 
     private async Task InPoolAsync(HttpContext context)
     {

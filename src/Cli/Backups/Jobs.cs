@@ -3,6 +3,7 @@ using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Backups;
 
@@ -14,7 +15,7 @@ internal static class Jobs
     public static Option<bool> NoWait() =>
         OptionTypes.Flag("--no-wait", "Print the job's id and end. `graindb backup list` shows how it goes.");
 
-    public static string PathOf(string id) => $"/v1/admin/backups/jobs/{Uri.EscapeDataString(id)}";
+    public static string PathOf(string id) => $"/v1/admin/backups/jobs/{UrlPath.Segment(id)}";
 
     public static async Task<int> FollowAsync(
         VerbContext context,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Cluster;
 
@@ -39,7 +40,7 @@ internal sealed class CreateKeyspaceVerb : Verb
             body["regions"] = regions;
         var keyspace = await context.Connection.ChangeAsync(
             HttpMethod.Put,
-            $"/v1/keyspaces/{Uri.EscapeDataString(name)}",
+            $"/v1/keyspaces/{UrlPath.Segment(name)}",
             body,
             cancellationToken
         );

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Cluster;
 
@@ -27,7 +28,7 @@ internal sealed class DrainVerb : Verb
     protected override Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken) =>
         Operations.RunAsync(
             context,
-            $"/v1/nodes/{Uri.EscapeDataString(context.Get(_node))}/{(context.Get(_undo) ? "activate" : "drain")}",
+            $"/v1/nodes/{UrlPath.Segment(context.Get(_node))}/{(context.Get(_undo) ? "activate" : "drain")}",
             !context.Get(_noWait),
             cancellationToken
         );

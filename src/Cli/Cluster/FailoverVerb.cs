@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Cluster;
 
@@ -65,7 +66,7 @@ internal sealed class FailoverVerb : Verb
         };
         var answer = await context.Connection.ChangeAsync(
             HttpMethod.Post,
-            $"/v1/regions/{Uri.EscapeDataString(context.Get(_region))}/failover",
+            $"/v1/regions/{UrlPath.Segment(context.Get(_region))}/failover",
             body,
             cancellationToken
         );

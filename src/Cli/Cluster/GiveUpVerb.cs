@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Cluster;
 
@@ -29,7 +30,7 @@ internal sealed class GiveUpVerb : Verb
         var confirm = context.Get(_confirm);
         var answer = await context.Connection.ChangeAsync(
             HttpMethod.Post,
-            $"/v1/ranges/{Uri.EscapeDataString(context.Get(_range))}/give-up",
+            $"/v1/ranges/{UrlPath.Segment(context.Get(_range))}/give-up",
             new { confirm },
             cancellationToken
         );

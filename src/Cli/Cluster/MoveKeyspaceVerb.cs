@@ -31,7 +31,7 @@ internal sealed class MoveKeyspaceVerb : Verb
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var path = $"/v1/keyspaces/{Uri.EscapeDataString(context.Get(_name)!)}";
+        var path = $"/v1/keyspaces/{UrlPath.Segment(context.Get(_name)!)}";
         var body = new
         {
             regions = _regions.Read(context)

@@ -3,6 +3,7 @@ using System.Text.Json;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Cluster;
 
@@ -43,7 +44,7 @@ internal static class Operations
         CancellationToken cancellationToken
     )
     {
-        var path = $"/v1/operations/{Uri.EscapeDataString(id)}";
+        var path = $"/v1/operations/{UrlPath.Segment(id)}";
         JsonElement operation;
         try
         {

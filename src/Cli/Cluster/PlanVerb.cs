@@ -57,7 +57,7 @@ internal sealed class PlanVerb : Verb
         if (id is not null)
             return await Operations.RunAsync(
                 context,
-                $"/v1/ring/plan/{Uri.EscapeDataString(id)}/commit",
+                $"/v1/ring/plan/{UrlPath.Segment(id)}/commit",
                 !context.Get(_noWait),
                 cancellationToken
             );

@@ -37,7 +37,7 @@ internal sealed class RowScan(Connection connection, string keyspace, KeyRange r
     private async IAsyncEnumerable<Row> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var path =
-            $"/v1/kv/{Uri.EscapeDataString(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
+            $"/v1/kv/{UrlPath.Segment(keyspace)}{range.ToQuery(Math.Min(Limit ?? PageSize, PageSize))}"
             + (KeysOnly ? "&keysOnly=true" : "")
             + (IsExact ? "&exact=true" : "")
             + (AsOf is null ? "" : $"&asOf={Uri.EscapeDataString(AsOf)}");

@@ -31,7 +31,7 @@ internal abstract class LeaseVerb : Verb
         Add(_id);
     }
 
-    protected static string PathOfDigest(string digest) => $"{ListLeasesVerb.Route}/{Uri.EscapeDataString(digest)}";
+    protected static string PathOfDigest(string digest) => $"{ListLeasesVerb.Route}/{UrlPath.Segment(digest)}";
 
     protected abstract Call Ask(string id);
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Running;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Cli.Queries;
 
@@ -17,7 +18,7 @@ internal sealed class ListIndexesVerb()
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
         var list = await context.Connection.GetAsync(
-            $"/v1/keyspaces/{Uri.EscapeDataString(KeyspaceName(context))}/indexes",
+            $"/v1/keyspaces/{UrlPath.Segment(KeyspaceName(context))}/indexes",
             cancellationToken
         );
         using var table = context.Output.Table("NAME", "STATE", "LAG", "KEYS", "FIELDS");

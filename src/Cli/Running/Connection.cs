@@ -64,8 +64,7 @@ internal sealed class Connection : IDisposable
         _transport.SendAsync(call, cancellationToken);
 
     public async Task<bool> IsEventualAsync(string keyspace, CancellationToken cancellationToken) =>
-        (await GetAsync($"/v1/keyspaces/{Uri.EscapeDataString(keyspace)}", cancellationToken)).Text("family")
-        == "eventual";
+        (await GetAsync($"/v1/keyspaces/{UrlPath.Segment(keyspace)}", cancellationToken)).Text("family") == "eventual";
 
     public void Dispose()
     {

@@ -58,7 +58,7 @@ internal sealed class Leaders(Endpoints endpoints, Func<string, Task<Answer?>> a
         try
         {
             if (
-                await ask($"{endpoint.Address}/v1/keyspaces/{Uri.EscapeDataString(keyspace)}/layout")
+                await ask($"{endpoint.Address}/v1/keyspaces/{UrlPath.Segment(keyspace)}/layout")
                     is not { Failure: null } answer
                 || answer.Read(WireJson.Default.LayoutDocument) is not { Ranges: { } ranges } read
             )

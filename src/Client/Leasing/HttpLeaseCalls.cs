@@ -126,7 +126,7 @@ internal sealed class HttpLeaseCalls(Transport transport) : ILeaseCalls
         return Renewal.Failed;
     }
 
-    private static string PathOf(string id) => $"{Route}/{Uri.EscapeDataString(id)}";
+    private static string PathOf(string id) => $"{Route}/{UrlPath.Segment(id)}";
 }
 
 /// <summary>The body of a grant.</summary>

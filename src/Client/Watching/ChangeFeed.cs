@@ -24,7 +24,7 @@ internal static class ChangeFeed
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var path = $"/v1/watch/{Uri.EscapeDataString(keyspace.Name)}?prefix64={prefix.ToBase64()}";
+        var path = $"/v1/watch/{UrlPath.Segment(keyspace.Name)}?prefix64={prefix.ToBase64()}";
         var began = transport.Time.GetTimestamp();
         var wasConnected = false;
         for (var attempts = 1; ; attempts++)
