@@ -11,6 +11,8 @@ command -v npm >/dev/null || { echo "no Node.js with npm"; exit 77; }
 [ "$task" = trial ] ||
     CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || command -v google-chrome)} ||
     { echo "no Chromium; install it, or set CHROMIUM"; exit 77; }
+PATH=$PATH:/usr/sbin
+[ "$task" != tests ] || command -v nginx >/dev/null || { echo "no nginx"; exit 77; }
 npm ci --silent || { echo "Playwright cannot be installed"; exit 77; }
 if [ -z "${GRAINDB_PROGRAM:-}" ]; then
     command -v dotnet >/dev/null || { echo "no dotnet; install it, or set GRAINDB_PROGRAM"; exit 77; }

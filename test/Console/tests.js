@@ -3,6 +3,7 @@ import { accessCases } from './cases/access.js';
 import { clusterCases } from './cases/cluster.js';
 import { keyCases } from './cases/keys.js';
 import { logicCases } from './cases/logic.js';
+import { proxyCases } from './cases/proxy.js';
 import { regionCases } from './cases/regions.js';
 import { sagaCases } from './cases/sagas.js';
 import { start, startLazily, startRegions } from './support/scenario.js';
@@ -13,6 +14,7 @@ describe('in Chromium', () => {
     accessCases();
     keyCases();
     sagaCases();
+    proxyCases();
     clusterCases(); // last, because it kills the nodes
 });
 describe('with regions', () => {

@@ -46,7 +46,7 @@ function render() {
 
 function show(title, links, content) {
     document.title = `${title} · GrainDb`;
-    patch(header, [h('span.brand', h('img', { src: '/console/icon.svg', alt: '' }), 'GrainDb'), links]);
+    patch(header, [h('span.brand', h('img', { src: 'console/icon.svg', alt: '' }), 'GrainDb'), links]);
     patch(main, content);
 }
 

@@ -8,7 +8,8 @@ namespace GrainDb.Api.Keys;
 
 /// <summary>
 /// Parses and formats <c>ETag</c>, <c>If-Match</c> and <c>If-None-Match</c>. A version has 16 hex digits in quotes.
-/// Writes support one version or <c>*</c>. Reads also support lists and weak tags (RFC 9110).
+/// Writes support one version or <c>*</c>. Reads also support lists. Unlike in RFC 9110, a weak tag matches in
+/// <c>If-Match</c> too: a proxy that compresses makes the tag weak, but it still names exactly one version.
 /// </summary>
 internal static class EntityTags
 {
@@ -49,7 +50,7 @@ internal static class EntityTags
         var match = ifMatch.AsSpan().Trim();
         if (match is "*")
             return new WriteCondition(ConditionKind.Exists, Timestamp.Zero);
-        if (TryParseVersion(match, quoted, out var version))
+        if (TryParseVersion(match is ['W', '/', '"', ..] ? match[2..] : match, quoted, out var version))
             return new WriteCondition(ConditionKind.VersionEquals, version);
         throw BadInput.Request(
             $"If-Match is '{QueryParameters.Shorten(ifMatch!)}'; it must be * or one version: "
@@ -82,9 +83,8 @@ internal static class EntityTags
         var versions = new List<Timestamp>();
         foreach (var tag in tags)
         {
-            // Ignore tags that are not versions, because they match nothing. Also ignore weak tags in If-Match, which
-            // uses strong comparison.
-            if (TryParseVersion(tag.Tag, quoted: true, out var version) && !(tag.IsWeak && name == HeaderNames.IfMatch))
+            // Ignore tags that are not versions, because they match nothing.
+            if (TryParseVersion(tag.Tag, quoted: true, out var version))
                 versions.Add(version);
         }
 

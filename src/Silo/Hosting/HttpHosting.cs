@@ -85,6 +85,7 @@ public static class HttpHosting
         application.MapGrainDbApi(); // first, because it converts exceptions of all that follows to problem documents
         if (!options.RequiresKeys || options.AllowedHosts.Count > 0) // a foreign web page has no key
             application.UseMiddleware<HostNames>(options);
+        application.UseMiddleware<PageRedirects>();
         application.MapStartPage(options);
         application.MapConsole(options.RequiresKeys);
         application.MapHealth();
@@ -98,6 +99,8 @@ public static class HttpHosting
             {
                 scalar
                     .WithTitle("GrainDb")
+                    .WithDynamicBaseServerUrl()
+                    .AddServer("/") // examples then run below the prefix of a proxy
                     .DisableDefaultFonts()
                     .DisableTelemetry()
                     .DisableAgent()

@@ -22,7 +22,16 @@ internal static class StartPage
     private static string AddressOf(HttpRequest request, ServerOptions options) =>
         Uri.CheckHostName(request.Host.Host) == UriHostNameType.Unknown
             ? options.Http.Url
-            : $"{request.Scheme}://{request.Host.Value}";
+            : $"{SchemeOf(request)}://{request.Host.Value}{PrefixOf(request)}";
+
+    private static string SchemeOf(HttpRequest request) =>
+        request.Headers["X-Forwarded-Proto"] == "https" ? "https" : request.Scheme;
+
+    private static string PrefixOf(HttpRequest request) =>
+        request.Headers["X-Forwarded-Prefix"].ToString() is ['/', ..] prefix
+        && prefix.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '-' or '_' or '.')
+            ? prefix.TrimEnd('/')
+            : "";
 
     private static Task WriteAsync(HttpContext context, string address)
     {
@@ -62,7 +71,7 @@ internal static class StartPage
             <body>
             <h1>GrainDb</h1>
             <p>{{HtmlEncoder.Default.Encode(Usage.Version)}}, a distributed, transactional key-value database.</p>
-            <p><strong><a href="/console">Open the console</a></strong>
+            <p><strong><a href="console">Open the console</a></strong>
             to see the health of the cluster, its keys and its sagas.</p>
             <h2>Try it</h2>
             <p>Store a value, read it, see its versions:</p>
@@ -71,11 +80,11 @@ internal static class StartPage
             {{curl}} {{url}}/v1/history/default/greeting</pre>
             <h2>Go on</h2>
             <dl>
-            <dt><a href="/docs">API reference</a></dt>
-            <dd>All routes, with examples to run (<a href="/openapi/v1.json">OpenAPI document</a>).</dd>
-            <dt><a href="/dashboard">Dashboard</a></dt><dd>Grains and calls of the Orleans cluster.</dd>
-            <dt><a href="/metrics">Metrics</a></dt><dd>For Prometheus.</dd>
-            <dt><a href="/health/ready">Readiness</a></dt><dd>Whether this server is ready, and if not, why.</dd>
+            <dt><a href="docs">API reference</a></dt>
+            <dd>All routes, with examples to run (<a href="openapi/v1.json">OpenAPI document</a>).</dd>
+            <dt><a href="dashboard">Dashboard</a></dt><dd>Grains and calls of the Orleans cluster.</dd>
+            <dt><a href="metrics">Metrics</a></dt><dd>For Prometheus.</dd>
+            <dt><a href="health/ready">Readiness</a></dt><dd>Whether this server is ready, and if not, why.</dd>
             </dl>
             </body>
             </html>

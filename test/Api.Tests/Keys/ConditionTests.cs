@@ -16,6 +16,7 @@ public sealed class ConditionTests
     [Theory]
     [InlineData("\"0123456789abcdef\"", null, ConditionKind.VersionEquals)]
     [InlineData("  \"0123456789ABCDEF\" ", null, ConditionKind.VersionEquals)]
+    [InlineData("W/\"0123456789abcdef\"", null, ConditionKind.VersionEquals)]
     [InlineData("*", null, ConditionKind.Exists)]
     [InlineData(null, "*", ConditionKind.NotExists)]
     public void Conditions_of_writes(string? ifMatch, string? ifNoneMatch, ConditionKind kind)
@@ -28,7 +29,7 @@ public sealed class ConditionTests
 
     [Theory]
     [InlineData("0123456789abcdef", null)]
-    [InlineData("W/\"0123456789abcdef\"", null)]
+    [InlineData("W/0123456789abcdef", null)]
     [InlineData("\"0123456789abcdef\", \"0123456789abcdee\"", null)]
     [InlineData("\"0123456789abcde\"", null)]
     [InlineData("\"0123456789abcdeg\"", null)]
@@ -66,9 +67,9 @@ public sealed class ConditionTests
     [Theory]
     [InlineData("\"0123456789abcdef\"", false)]
     [InlineData("*", false)]
-    [InlineData("W/\"0123456789abcdef\"", true)]
+    [InlineData("W/\"0123456789abcdef\"", false)]
     [InlineData("\"0123456789abcdee\"", true)]
-    public void If_match_of_reads_is_strong(string header, bool refuses)
+    public void If_match_of_reads_compares_versions(string header, bool refuses)
     {
         var precondition = EntityTags.ReadPrecondition(new HeaderDictionary { ["If-Match"] = header });
         Assert.Equal(refuses, precondition!.Refuses(Parsed));

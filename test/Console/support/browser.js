@@ -27,7 +27,11 @@ export class Tab {
         );
         page.on(
             'request',
-            request => new URL(request.url()).origin !== url && tab.complaints.push(`request to ${request.url()}`),
+            request =>
+                !request
+                    .url()
+                    .replace(/^blob:/, '')
+                    .startsWith(`${url}/`) && tab.complaints.push(`request to ${request.url()}`),
         );
         if (process.env.CONSOLE_FROM_SOURCE) {
             await page.route(`${url}/console/**`, route =>

@@ -33,7 +33,7 @@ async function listen(handler) {
     }
 }
 
-async function takePort() {
+export async function takePort() {
     const server = await listen();
     const { port } = server.address();
     await once(server.close(), 'close');

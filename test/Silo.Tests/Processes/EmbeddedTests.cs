@@ -74,7 +74,7 @@ public sealed class EmbeddedTests : IDisposable
                 .Skip(1)
                 .Select(rest => rest[..rest.IndexOf('"', StringComparison.Ordinal)])
         )
-            await process.AnswersAsync($"{url}{link}", HttpStatusCode.OK, cancellation);
+            await process.AnswersAsync($"{url}/{link}", HttpStatusCode.OK, cancellation);
         foreach (var (name, value, status) in new[] { ("Host", "a b", 400), ("X-Long", new string('x', 40_000), 431) })
         {
             // The server refuses these before there is a request. A test of the API alone would not notice that the

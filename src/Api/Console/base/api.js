@@ -33,7 +33,8 @@ export async function request(
     { headers = {}, body, accept = [], seconds = ['GET', 'HEAD'].includes(method) ? READ_SECONDS : WRITE_SECONDS } = {},
 ) {
     const sentSecret = secret;
-    const message = new Request(url, {
+    // Relative to the page, because a proxy may serve the node below a prefix.
+    const message = new Request(`.${url}`, {
         method,
         body,
         headers: { ...headers, 'GrainDb-Timeout': `${seconds}s`, ...(secret && { Authorization: `Bearer ${secret}` }) },
