@@ -32,6 +32,9 @@ public sealed record Saga(
     [JsonPropertyName("paused")]
     public bool IsPaused { get; init; }
 
+    /// <summary>In the answer to a signal: that its value was ignored, or no step uses its name. Else null.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>Its steps, in the order of the definition.</summary>
     public IReadOnlyList<SagaStepProgress> Steps
     {

@@ -44,6 +44,9 @@ public sealed class LocalSaga
     /// <summary>Whether it begins no new calls until it is resumed.</summary>
     public bool IsPaused => _summary.IsPaused;
 
+    /// <summary>In the answer to a signal: that its value was ignored, or no step uses its name. Else null.</summary>
+    public string? Warning { get; internal init; }
+
     /// <summary>Its steps, in the order of the definition.</summary>
     public IReadOnlyList<LocalSagaStepProgress> Steps { get; }
 }

@@ -310,7 +310,8 @@ public sealed class LocalSagas
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        return new((await AskAsync(ask, cancellationToken)).Saga!);
+        var answer = await AskAsync(ask, cancellationToken);
+        return new(answer.Saga!) { Warning = answer.Warning };
     }
 
     private async Task<T> AskAsync<T>(Func<ISagaStore, Task<T>> ask, CancellationToken cancellationToken)

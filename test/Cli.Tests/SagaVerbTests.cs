@@ -84,6 +84,28 @@ public sealed class SagaVerbTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task A_signal_without_effect_gets_a_warning()
+    {
+        var definition = Broken.Replace("$.signals.go", "$.signals.read.only[0]", StringComparison.Ordinal);
+        await _user.Piping(definition).SucceedsAsync("saga", "define", "warned", "1", "-");
+        await _user.SucceedsAsync("saga", "start", "warned", "--id", "warned");
+        await _user.SucceedsAsync("saga", "pause", "warned", "--reason", "it must not end");
+
+        Assert.Empty(await SignalAsync("go", """{"ok":true}"""));
+        Assert.Empty(await SignalAsync("go", """{ "ok": true }"""));
+        Assert.Empty(await SignalAsync("read.only", "1"));
+        Assert.Contains("was ignored", await SignalAsync("go", """{"ok":false}"""), StringComparison.Ordinal);
+        Assert.Contains("no step of warned", await SignalAsync("og", "1"), StringComparison.Ordinal);
+
+        await _user.SucceedsAsync("saga", "close", "warned", "--reason", "enough");
+        var late = await fixture.Client.Sagas.SignalAsync("warned", "go", Token);
+        Assert.Contains("was ignored", late.Warning, StringComparison.Ordinal);
+
+        async Task<string> SignalAsync(string name, string value) =>
+            (await _user.SucceedsAsync("saga", "signal", "warned", name, value)).Errors;
+    }
+
+    [Fact]
     public async Task A_saga_is_paused_resumed_and_closed()
     {
         await StartAsync("closed");

@@ -77,7 +77,8 @@ internal sealed class SagaActionsApi(ISagaStore sagas, ApiOptions options)
         if (answer.Failure is not null)
             return answer.Failure;
         IdempotencyKey.SetReplay(context.Response.Headers, answer.IsRepeated);
-        await context.Response.WriteAsJsonAsync(SagaDocument.Of(answer.Saga!), context.RequestAborted);
+        var saga = SagaDocument.Of(answer.Saga!) with { Warning = answer.Warning };
+        await context.Response.WriteAsJsonAsync(saga, context.RequestAborted);
         return null;
     }
 }

@@ -83,6 +83,10 @@ public sealed record SagaDocument(
     [property: Description("Number of events in its history.")] int Rows
 )
 {
+    [Description("Only in the answer to a signal: its value was ignored, or no step uses its name.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     internal static SagaDocument Of(SagaView saga)
     {
         var summary = saga.Summary;

@@ -52,6 +52,8 @@ internal abstract class SagaVerb(string name, string description) : Verb(name, d
     {
         var saga = await context.Connection.ReadAsync(call, cancellationToken);
         context.Output.Result(saga, Describe(saga));
+        if (saga.Text("warning") is { Length: > 0 } warning)
+            context.Output.Note($"Warning: {warning}.");
         return ExitCode.Success;
     }
 

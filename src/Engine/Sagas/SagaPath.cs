@@ -69,6 +69,8 @@ internal sealed class SagaPath
                 )
         );
 
+    public bool MayRead(string signal) => Root.Text == Signals && Sources().Any(source => source.Name == signal);
+
     /// <summary>Returns the value; undefined if it is missing.</summary>
     public JsonElement Resolve(SagaState saga) =>
         Root switch

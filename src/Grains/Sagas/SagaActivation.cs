@@ -215,17 +215,27 @@ internal sealed class SagaActivation(
         var look = await LookAsync(timeout);
         if (look.Failure is not null)
             return look;
+        var payload = command.Payload.IsEmpty ? default : JsonSerializer.Deserialize<JsonElement>(command.Payload.Span);
         if (idempotency is not null)
         {
             var (failure, isRepeated) = await log.FindRepeatedAsync(Id, idempotency, budget.Left);
             if (failure is not null || isRepeated)
-                return failure is null ? View(isRepeated: true) : SagaAnswer.Failed(failure);
+                return failure is null ? Warned(View(isRepeated: true)) : SagaAnswer.Failed(failure);
         }
 
-        var payload = command.Payload.IsEmpty ? default : JsonSerializer.Deserialize<JsonElement>(command.Payload.Span);
         if (await SettleAsync(command, payload, budget.Left) is { } unsettled)
             return SagaAnswer.Failed(unsettled);
-        return await ProposeAsync(done => SagaCommands.ToProposal(command, payload, idempotency, done), budget.Left);
+        return Warned(
+            await ProposeAsync(done => SagaCommands.ToProposal(command, payload, idempotency, done), budget.Left)
+        );
+
+        SagaAnswer Warned(SagaAnswer answer) =>
+            command.Kind == SagaCommandKind.Signal && answer.Failure is null && _driver.State is { } state
+                ? answer with
+                {
+                    Warning = SagaSignals.WarningFor(state, command.Target!, payload),
+                }
+                : answer;
     }
 
     /// <summary>The saga as its log has it now.</summary>

@@ -18,6 +18,10 @@ public sealed record SagaAnswer : IFailable<SagaAnswer>
     [Id(2)]
     public bool IsRepeated { get; init; }
 
+    /// <summary>Why a signal that was accepted has no effect; otherwise null.</summary>
+    [Id(3)]
+    public string? Warning { get; init; }
+
     /// <summary>A failed request.</summary>
     public static SagaAnswer Failed(Failure failure) => new() { Failure = failure };
 }

@@ -21,7 +21,7 @@ export function announce(message) {
 
 /**
  * `run` gets the fields by name. If it fails, the dialog stays open with what the user typed. `next` gets its result,
- * and may ask again.
+ * and may ask again. A result's `warning` is shown in place of `done`.
  */
 export function ask({ title, explanation, fields, verb, isDangerous, run, next, done }) {
     const failure = h('div');
@@ -52,7 +52,7 @@ export function ask({ title, explanation, fields, verb, isDangerous, run, next, 
             dialog.close();
             dialog.remove();
             if (wasOpen) next?.(result);
-            if (done) announce(done);
+            if (done) announce(result?.warning ? `Warning: ${result.warning}.` : done);
         } catch (error) {
             const message = `${error.message.replace(/\.?$/, '.')} ${OUTCOMES[error.outcome] ?? ''}`;
             if (!dialog.open) announce(message);

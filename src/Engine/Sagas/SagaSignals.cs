@@ -1,0 +1,29 @@
+using System.Text.Json;
+
+namespace GrainDb.Engine.Sagas;
+
+/// <summary>Tells the sender of a signal that was accepted if it has no effect.</summary>
+internal static class SagaSignals
+{
+    /// <summary>Returns null if the signal counts, or repeats the one that does.</summary>
+    /// <param name="state">The saga after it has accepted the signal.</param>
+    /// <param name="name">The signal's name.</param>
+    /// <param name="payload">The value that was sent; undefined for none.</param>
+    public static string? WarningFor(SagaState state, string name, JsonElement payload)
+    {
+        var definition = state.Definition;
+        if (!definition.Steps.Any(step => Uses(step, name)))
+            return $"no step of {definition.Name} version {definition.Version} uses the signal '{name}'";
+        return state.Signals.TryGetValue(name, out var first) && !AreSame(first, payload)
+            ? $"this value was ignored: the saga already has the signal '{name}' with another value"
+            : null;
+    }
+
+    private static bool Uses(SagaStep step, string name) =>
+        step.WaitFor == name || SagaTemplate.Texts(step.Input).Any(text => SagaPath.Of(text)?.MayRead(name) ?? false);
+
+    private static bool AreSame(JsonElement first, JsonElement second) =>
+        IsNone(first) || IsNone(second) ? IsNone(first) && IsNone(second) : JsonElement.DeepEquals(first, second);
+
+    private static bool IsNone(JsonElement value) => value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
+}
