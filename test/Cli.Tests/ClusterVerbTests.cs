@@ -63,6 +63,13 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
         );
 
     [Fact]
+    public async Task A_plan_that_would_lose_replicas_says_so() =>
+        Assert.Matches(
+            $@"^This plan cannot be carried out: \d+ ranges need a replica on {_node}",
+            (await _user.SucceedsAsync("plan", "--remove", _node)).Lines[^1]
+        );
+
+    [Fact]
     public Task A_drain_that_would_lose_replicas_is_refused() =>
         _user.FailsAsync(3, "would_lose_replicas", "drain", _node);
 

@@ -141,6 +141,12 @@ internal sealed class PlanVerb : Verb
         }
 
         output.Line();
+        if (plan.Text("refusal") is { Length: > 0 } refusal)
+        {
+            output.Line($"This plan cannot be carried out: {refusal}");
+            return;
+        }
+
         output.Line($"This would move {Sum(moves)}.");
         output.Line(
             addsNodes ? "To add a node, start it." : $"To carry it out: graindb plan --commit {plan.Text("id")}"

@@ -67,7 +67,10 @@ internal static class RingPlanner
                     .OrderBy(ring => ring.Key, StringComparer.Ordinal)
                     .Select(ring => View(ring.Key, ring.Value, snapshot)),
             ])
-        );
+        )
+        {
+            Refusal = RingPlans.WhyNotEmptied(snapshot, request.Remove, placement),
+        };
         var pairs = view.Moves.GroupBy(
             move => (move.From, move.To),
             (pair, moves) =>

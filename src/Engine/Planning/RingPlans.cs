@@ -10,6 +10,9 @@ internal static class RingPlans
     /// <summary>Newer plans push older ones out.</summary>
     private const int MaxKept = 100;
 
+    /// <summary>Ranges that a refusal names.</summary>
+    private const int MaxNamed = 10;
+
     public static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
 
     /// <summary>
@@ -39,6 +42,34 @@ internal static class RingPlans
                 Http: null
             )),
         ];
+    }
+
+    /// <summary>Why the other nodes cannot take all ranges of these; null if they can.</summary>
+    public static string? WhyNotEmptied(
+        CatalogSnapshot snapshot,
+        IReadOnlyCollection<string> emptied,
+        PlacementPlan placement
+    )
+    {
+        if (RuleProgress.FindLastReaders(snapshot, emptied) is var (keyspace, region))
+            return $"keyspace '{keyspace}' has readers in region {region}, which would have no active node; "
+                + "change its regions first";
+        var targets = placement.Ranges.ToDictionary(planned => planned.Range.Id, planned => planned.Target);
+        var stuck = snapshot
+            .Ranges.Where(range =>
+                snapshot.FindActive(range.Keyspace) is not null
+                && (targets.GetValueOrDefault(range.Id) ?? [.. range.Nodes]).Any(emptied.Contains)
+            )
+            .OrderBy(range => range.Id.Value)
+            .ToList();
+        if (stuck.Count == 0)
+            return null;
+        var named = string.Join(
+            ", ",
+            stuck.Take(MaxNamed).Select(range => $"{range.Id} ({range.Keyspace}, {range.Replicas.Length} replicas)")
+        );
+        return $"{stuck.Count} ranges need a replica on {string.Join(", ", emptied)}, "
+            + $"because too few other nodes take ranges: {named}{(stuck.Count > MaxNamed ? ", …" : "")}";
     }
 
     /// <summary>Keeps a plan, and lets old ones go.</summary>

@@ -31,9 +31,6 @@ internal sealed class ClusterTopology(
     TimeProvider time
 ) : IClusterTopology
 {
-    /// <summary>Ranges that a refusal names.</summary>
-    private const int MaxNamed = 10;
-
     public bool IsRemoved =>
         view.Current?.FindNode(node.Name) is { State: NodeState.Removed } row
         && row.Incarnation == storage.Identity.Incarnation;
@@ -265,31 +262,8 @@ internal sealed class ClusterTopology(
     /// </exception>
     private static void Check(CatalogSnapshot snapshot, IReadOnlyCollection<string> emptied, PlacementPlan placement)
     {
-        if (RuleProgress.FindLastReaders(snapshot, emptied) is var (keyspace, region))
-            throw Failed(
-                ErrorCode.WouldLoseReplicas,
-                $"keyspace '{keyspace}' has readers in region {region}, which would have no active node; "
-                    + "change its regions first"
-            );
-        var targets = placement.Ranges.ToDictionary(planned => planned.Range.Id, planned => planned.Target);
-        var stuck = snapshot
-            .Ranges.Where(range =>
-                snapshot.FindActive(range.Keyspace) is not null
-                && (targets.GetValueOrDefault(range.Id) ?? [.. range.Nodes]).Any(emptied.Contains)
-            )
-            .OrderBy(range => range.Id.Value)
-            .ToList();
-        if (stuck.Count == 0)
-            return;
-        var named = string.Join(
-            ", ",
-            stuck.Take(MaxNamed).Select(range => $"{range.Id} ({range.Keyspace}, {range.Replicas.Length} replicas)")
-        );
-        throw Failed(
-            ErrorCode.WouldLoseReplicas,
-            $"{stuck.Count} ranges need a replica on {string.Join(", ", emptied)}, "
-                + $"because too few other nodes take ranges: {named}{(stuck.Count > MaxNamed ? ", …" : "")}"
-        );
+        if (RingPlans.WhyNotEmptied(snapshot, emptied, placement) is { } why)
+            throw Failed(ErrorCode.WouldLoseReplicas, why);
     }
 
     private async Task<ILookup<RangeId, string>?> FindRefusedAsync(

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace GrainDb.Interfaces.Ring;
 
 /// <summary>The state of a node in the topology.</summary>
@@ -153,4 +155,8 @@ public sealed record RingPlanView(
 
     /// <summary>About how long the moves take, if clients do not slow them down.</summary>
     public double ForecastSeconds { get; init; }
+
+    /// <summary>Why its commit would be refused with <c>would_lose_replicas</c>; otherwise null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Refusal { get; init; }
 }

@@ -35,11 +35,12 @@ export const planCard = ring =>
             'div.row',
             button(plan ? 'Plan again' : 'Plan a change', () => askForChange(ring)),
             plan && button('Discard', () => show(null)),
-            plan?.change.add.length === 0 && h('button.primary', { onclick: commit }, 'Commit plan'),
+            plan?.change.add.length === 0 && !plan.refusal && h('button.primary', { onclick: commit }, 'Commit plan'),
         ),
     );
 
 function cost() {
+    if (plan.refusal) return `This plan cannot be carried out: ${plan.refusal}`;
     if (plan.moves.length === 0) return 'No data moves. Leaders may change.';
     const copies = plan.moves.filter(move => move.to);
     const atLeast = copies.some(move => move.bytes === null) ? 'at least ' : '';
