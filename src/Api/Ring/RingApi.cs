@@ -80,7 +80,10 @@ internal sealed class RingApi(IClusterView cluster, ApiOptions options, IBackups
         QueryParameters.Read(context);
         var body = await JsonBody.ReadAsync(context, RingJson.Default.RingPlanBody, options.MaxRequestBytes);
         using var deadline = Deadline.Start(context);
-        return TypedResults.Ok(await cluster.PlanAsync(body.Bind(), deadline.Token));
+        var needsRegion = body.Add?.Exists(node => node is { Region: null }) ?? false;
+        var region =
+            needsRegion && (await cluster.GetRingAsync(deadline.Token)).Regions is [var only] ? only.Name : null;
+        return TypedResults.Ok(await cluster.PlanAsync(body.Bind(region), deadline.Token));
     }
 
     public async Task<Ok<NodeList>> GetNodesAsync(HttpContext context)

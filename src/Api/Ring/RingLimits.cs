@@ -11,9 +11,6 @@ internal static class RingLimits
 
     public const int MaxPlannedNodes = 256;
 
-    /// <summary>Region of a planned node that names none. It is also the default in a node's configuration.</summary>
-    public const string DefaultRegion = "local";
-
     public const int MaxSampleKeys = 1_000_000;
 
     public const int DefaultSampleKeys = 10_000;

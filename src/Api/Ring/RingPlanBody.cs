@@ -18,12 +18,13 @@ public sealed record RingPlanBody
     public Dictionary<string, double>? Weights { get; init; }
 
     /// <summary>Checks the body and returns the request.</summary>
-    internal RingPlanRequest Bind()
+    /// <param name="onlyRegion">The region of a new node that names none; null if the database has several.</param>
+    internal RingPlanRequest Bind(string? onlyRegion)
     {
         var add = new List<PlannedNode>();
         var names = new HashSet<string>();
         foreach (var node in Add ?? [])
-            add.Add(BindNode(node, $"add[{add.Count}]", names));
+            add.Add(BindNode(node, $"add[{add.Count}]", names, onlyRegion));
 
         var remove = new List<string>();
         foreach (var name in Remove ?? [])
@@ -45,7 +46,7 @@ public sealed record RingPlanBody
         return new RingPlanRequest(add, remove, Weights ?? []);
     }
 
-    private static PlannedNode BindNode(PlannedNodeBody? node, string where, HashSet<string> names)
+    private static PlannedNode BindNode(PlannedNodeBody? node, string where, HashSet<string> names, string? onlyRegion)
     {
         if (node is null)
             throw BadInput.Request($"{where} is null.");
@@ -56,9 +57,12 @@ public sealed record RingPlanBody
             );
         var weight = node.Weight ?? 1;
         CheckWeight(weight, $"{where}.weight");
-        if (string.IsNullOrEmpty(node.Region) || node.Region.Length > RingLimits.MaxNameLength)
+        var region = node.Region
+            ?? onlyRegion
+            ?? throw BadInput.Request($"{where}.region is missing; the database has several regions.");
+        if (region.Length is 0 or > RingLimits.MaxNameLength)
             throw BadInput.Request($"{where}.region must have 1 to {RingLimits.MaxNameLength} characters.");
-        return new PlannedNode(node.Name!, node.Region, weight);
+        return new PlannedNode(node.Name!, region, weight);
     }
 
     private static void CheckName(string? name, string where, HashSet<string> names)
@@ -84,8 +88,8 @@ public sealed record PlannedNodeBody
     [Required]
     public string? Name { get; init; }
 
-    [Required]
-    public string? Region { get; init; } = RingLimits.DefaultRegion;
+    [Description("Needed if the database has several regions.")]
+    public string? Region { get; init; }
 
     [Description("1 by default.")]
     public double? Weight { get; init; }

@@ -70,6 +70,14 @@ public sealed class RingRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_node_joins_the_only_region()
+    {
+        using var answer = await _server.SendJsonAsync(HttpMethod.Post, "/v1/ring/plan", """{"add":[{"name":"n"}]}""");
+
+        Assert.Equal("local", _server.Cluster.LastPlan?.Add[0].Region);
+    }
+
+    [Fact]
     public async Task What_if()
     {
         var response = await _server.SendJsonAsync(
