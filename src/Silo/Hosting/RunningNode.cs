@@ -3,6 +3,8 @@ using System.Runtime.CompilerServices;
 using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Silo.Clustering;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using OrleansSilo = Orleans.Runtime.Silo;
 
 namespace GrainDb.Silo.Hosting;
@@ -39,7 +41,19 @@ internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
 
     public bool IsGivenUp => _givenUp.IsCancellationRequested;
 
-    public Task StartAsync() => _starting = Task.Run(() => host.StartAsync(_givenUp.Token));
+    public Task StartAsync() =>
+        _starting = Task.Run(async () =>
+        {
+            try
+            {
+                await host.StartAsync(_givenUp.Token);
+            }
+            catch (Exception exception)
+                when (StartFailure.NamePorts(exception, Get<IOptions<EndpointOptions>>().Value) is { } named)
+            {
+                throw named;
+            }
+        });
 
     /// <summary>Drains and stops.</summary>
     public Task StopAsync() => host.StopAsync(CancellationToken.None);

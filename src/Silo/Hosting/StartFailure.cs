@@ -4,6 +4,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using Microsoft.AspNetCore.Connections;
+using Orleans.Configuration;
 using Orleans.Runtime.MembershipService;
 
 namespace GrainDb.Silo.Hosting;
@@ -35,6 +36,19 @@ public static class StartFailure
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Names the ports if Orleans found one in use, because its exception does not. Returns null for other failures,
+    /// also for Kestrel's <see cref="IOException"/>, which has its address.
+    /// </summary>
+    internal static IOException? NamePorts(Exception exception, EndpointOptions silo)
+    {
+        var first = Causes(exception).FirstOrDefault(cause => cause is IOException or SocketException);
+        if (first is not SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
+            return null;
+        var gateway = silo.GatewayPort == 0 ? "" : $" or the gateway port {silo.GatewayPort}";
+        return new($"the silo port {silo.SiloPort}{gateway} cannot be bound on {silo.AdvertisedIPAddress}", first);
     }
 
     /// <summary>The exception and all its inner exceptions, outermost first.</summary>
