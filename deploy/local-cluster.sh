@@ -11,6 +11,7 @@
 # GRAINDB_DATA (./data) holds the nodes' data, the membership table (cluster), logs and process ids (run).
 # GRAINDB_HTTP_BASE (8080), GRAINDB_SILO_BASE (11110), GRAINDB_GATEWAY_BASE (30000): node I uses base + I.
 # GRAINDB_READY_SECONDS (60): how long to wait for a node. GRAINDB_BINARY: use this binary instead of building one.
+# GrainDb__MemoryMegabytes: each node's memory for data. By default the nodes share half of the host's.
 # Exit codes: 0 done, 1 a node did not do as told, 2 wrong use.
 # For Linux: it needs /proc, setsid and GNU tail.
 set -euo pipefail
@@ -60,12 +61,25 @@ require_node() {
 
 url() { printf 'http://127.0.0.1:%d' "$((http_base + ${1#node}))"; }
 
+# What `auto` would give a node that had only its share of the memory: see docs/operations/memory.md.
+budget() {
+    local limit
+    limit=$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)
+    awk -v nodes="$(names)" -v limit="$limit" '/^MemTotal:/ {
+        bytes = $2 * 1024
+        if (limit + 0 > 0 && limit + 0 < bytes) bytes = limit * 0.75
+        share = int((bytes / 1048576 / split(nodes, each, ",") - 96) / 2)
+        print (share > 16 ? share : 16)
+    }' /proc/meminfo
+}
+
 launch() { # node; returns at once
     local node=$1 number=${1#node} pid
     # In a session of its own, so that Ctrl-C in this terminal does not reach it. $! is the node itself: setsid replaces
     # itself.
     : >"$data/run/$node.out"
-    setsid "$binary" --node "$node" --http "$(url "$node")" \
+    GrainDb__MemoryMegabytes=${GrainDb__MemoryMegabytes:-$(budget)} \
+        setsid "$binary" --node "$node" --http "$(url "$node")" \
         --silo-port "$((silo_base + number))" --gateway-port "$((gateway_base + number))" --advertise 127.0.0.1 \
         --data "$data" --membership "file:$data/cluster" --bootstrap "$(bootstrap)" \
         >"$data/run/$node.out" 2>>"$data/run/$node.log" </dev/null &

@@ -13,6 +13,7 @@ x-node: &node
   <<: *container
   restart: unless-stopped
   stop_grace_period: 20s # a node needs at most 15 s to hand over its ranges
+  mem_limit: 2g # without a limit, each node would take half of the host's memory for its data
   ulimits: { core: 0 }
   depends_on: { init: { condition: service_completed_successfully } }
   environment:

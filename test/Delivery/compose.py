@@ -11,6 +11,7 @@ class Compose:
         self._engine = engine
         self._services = yaml.safe_load((DEPLOY / 'container/compose.yaml').read_text().replace('$$', '$'))['services']
         self._nodes = [name for name in self._services if name != 'init']
+        expect('the nodes without mem_limit', [], [n for n in self._nodes if 'mem_limit' not in self._services[n]])
         # Compose creates all containers before it starts one, and so their volumes.
         self._create_volumes()
         self.token_file = engine.volume('token') / 'join.token'
