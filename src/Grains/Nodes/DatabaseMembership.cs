@@ -42,8 +42,13 @@ internal sealed class DatabaseMembership(
     private static readonly TimeSpan RoundWhenJoined = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
 
+    /// <summary>Every start waits a little, for reasons that read like errors. Only a longer wait is logged.</summary>
+    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(5);
+
     private readonly TaskCompletionSource _firstReady = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _notReady = "the node is starting";
+    private string? _logged;
+    private long? _firstRound;
 
     /// <summary>What the log has said of each unfinished keyspace. One may wait for a lost node for days.</summary>
     private readonly Dictionary<string, string> _unfinished = new(StringComparer.Ordinal);
@@ -65,6 +70,7 @@ internal sealed class DatabaseMembership(
 
     protected override async Task RoundAsync(CancellationToken stopping)
     {
+        _firstRound ??= Time.GetTimestamp();
         string? notReady;
         try
         {
@@ -85,9 +91,13 @@ internal sealed class DatabaseMembership(
         }
 
         notReady ??= live.IsConnecting ? "connecting to the other regions" : null;
-        if (notReady != _notReady)
-            DatabaseMembershipLog.Changed(Logger, notReady ?? "ready");
         _notReady = notReady;
+        if (notReady != _logged && (FirstReady.IsCompleted || Time.GetElapsedTime(_firstRound.Value) >= UsualWait))
+        {
+            _logged = notReady;
+            DatabaseMembershipLog.Changed(Logger, notReady ?? "ready");
+        }
+
         if (IsJoining)
             await Task.Delay(RoundWhileJoining, Time, stopping);
         else

@@ -31,6 +31,12 @@ public sealed class SettingValues
     public string Describe() =>
         "configuration: " + string.Join(' ', Shown().Select(shown => $"{shown.Key}={shown.Value}"));
 
+    /// <summary>As <see cref="Describe"/>, but only the values that somebody gave.</summary>
+    public string DescribeGiven() =>
+        _given.IsEmpty
+            ? "configuration: the defaults"
+            : new SettingValues(_values.RemoveRange(_values.Keys.Except(_given)), _given).Describe();
+
     /// <summary>Returns all values by key, in the order of declaration, without secrets.</summary>
     public IEnumerable<KeyValuePair<string, string>> Shown() =>
         Settings

@@ -22,8 +22,11 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
 
     public LogSwitch Switch { get; init; } = new();
 
+    /// <summary>The ids of events that are not written at the level Information.</summary>
+    public int[] Hidden { get; init; } = [];
+
     public ILogger CreateLogger(string categoryName) =>
-        new Logger(inner.CreateLogger(categoryName), Switch, id =>
+        new Logger(inner.CreateLogger(categoryName), Switch, Hidden, id =>
             _allowances.GetOrAdd((categoryName, id), _ => new Allowance(time))
         );
 
@@ -38,7 +41,8 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
         inner.Dispose();
     }
 
-    private sealed class Logger(ILogger inner, LogSwitch logSwitch, Func<int, Allowance> allowanceOf) : ILogger
+    private sealed class Logger(ILogger inner, LogSwitch logSwitch, int[] hidden, Func<int, Allowance> allowanceOf)
+        : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
@@ -53,7 +57,7 @@ internal sealed class PacedLogging(ILoggerProvider inner, TimeProvider time) : I
             Func<TState, Exception?, string> formatter
         )
         {
-            if (!IsEnabled(logLevel))
+            if (!IsEnabled(logLevel) || (logLevel == LogLevel.Information && hidden.Contains(eventId.Id)))
                 return;
             var allowance = allowanceOf(eventId.Id);
             if (allowance.TryTake())

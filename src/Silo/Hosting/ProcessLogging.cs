@@ -8,6 +8,12 @@ namespace GrainDb.Silo.Hosting;
 public static class ProcessLogging
 {
     /// <summary>
+    /// What every healthy start logs: data directories, elections, handovers, and clocks that agree. A cluster in one
+    /// process shows them only if somebody has chosen a level.
+    /// </summary>
+    private static readonly int[] RoutineEvents = [1000, 1302, 1304, 1308, 2401];
+
+    /// <summary>
     /// GrainDb logs from the configured level on, everything else from Warning on. The section <c>Logging:LogLevel</c>
     /// can change this by category.
     /// </summary>
@@ -48,12 +54,14 @@ public static class ProcessLogging
         logging.ClearProviders();
         logging.Services.AddSingleton<ConsoleLoggerProvider>();
         logging.Services.AddSingleton<LogSwitch>();
+        var hasLevel = options.Values.IsGiven(Settings.LogLevel) || configuration.GetSection("Logging").Exists();
         logging.Services.AddSingleton<ILoggerProvider>(services => new PacedLogging(
             new RedactedLogging(services.GetRequiredService<ConsoleLoggerProvider>()),
             TimeProvider.System
         )
         {
             Switch = services.GetRequiredService<LogSwitch>(),
+            Hidden = options is EmbeddedOptions && !hasLevel ? RoutineEvents : [],
         });
         logging.Services.Configure<ConsoleLoggerOptions>(console =>
             console.LogToStandardErrorThreshold = LogLevel.Trace

@@ -15,7 +15,7 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
     private readonly Lock _gate = new();
     private readonly HashSet<string> _announced = [];
     private bool _needsKey = true;
-    private bool _hasListedRegions;
+    private bool _hasListedAddresses;
 
     /// <summary>The node's files of the cluster's own membership; null with another one.</summary>
     public ClusterDirectory? Cluster { get; set; }
@@ -32,16 +32,30 @@ internal sealed class ReadyLines(ServerOptions options, TextWriter output, TextW
         }
     }
 
-    /// <summary>Completes when all nodes are ready. Then an embedded database lists its regions.</summary>
+    /// <summary>Completes when all nodes are ready. Then an embedded database lists its addresses.</summary>
     public async Task AnnounceAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
     {
         if (_needsKey && (options.RequiresKeys || options.NewAdminKey is not null || Cluster is not null))
             await ProvideAdminKeyAsync(nodes[0], cancellationToken);
         _needsKey = false;
         await Task.WhenAll(nodes.Select(node => AnnounceAsync(node, cancellationToken)));
-        if (options is not EmbeddedOptions { Regions.Count: > 0 } || _hasListedRegions)
+        if (options is not EmbeddedOptions embedded || _hasListedAddresses)
             return;
-        _hasListedRegions = true;
+        _hasListedAddresses = true;
+        if (embedded.Regions.Count > 0)
+            await ListRegionsAsync(nodes, cancellationToken);
+        await errors.WriteLineAsync(
+            $"""
+              data       {options.DataDirectory}
+              console    {nodes[0].Url}/console
+              dashboard  {nodes[0].Url}/dashboard
+              HTTP API   {nodes[0].Url}/docs
+            """
+        );
+    }
+
+    private async Task ListRegionsAsync(IReadOnlyList<RunningNode> nodes, CancellationToken cancellationToken)
+    {
         foreach (var node in nodes.DistinctBy(node => node.Region, StringComparer.Ordinal))
             await output.WriteLineAsync($"graindb region name={node.Region} http={node.Url}");
         await output.FlushAsync(cancellationToken);

@@ -90,7 +90,9 @@ public sealed class Server : IAsyncDisposable
         Prepare();
         if (_options is SingleNodeOptions { Membership: var membership })
             await MembershipServer.PrepareAsync(membership, MembershipServer.CheckTimeout);
-        await _errors.WriteLineAsync(_options.Values.Describe());
+        await _errors.WriteLineAsync(
+            _options is EmbeddedOptions ? _options.Values.DescribeGiven() : _options.Values.Describe()
+        );
         if (
             _options is SingleNodeOptions { InsecureNetwork: { } network } open
             && !(open.RequiresKeys && open.Membership is MembershipChoice.Own)

@@ -100,6 +100,13 @@ public sealed class EmbeddedTests : IDisposable
             Enumerable.Range(1, 3).Select(node => $"graindb ready node=node{node} http={url}"),
             process.Output.TrimEnd('\n').Split('\n').Order()
         );
+        Assert.StartsWith(
+            $"configuration: Http={url} AllowedHosts=db.internal\n",
+            process.Errors,
+            StringComparison.Ordinal
+        );
+        Assert.Contains($"dashboard  {url}/dashboard\n", process.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("leading with epoch", process.Errors, StringComparison.Ordinal);
     }
 
     /// <summary>
