@@ -15,7 +15,10 @@ internal static class StoppedJournal
         {
             var manifest = ReplicaManifest.Load(files, node);
             var opened = OpenedRanges(manifest);
-            return new(manifest.HasJournal, opened.FindAll(range => manifest.Find(range)!.HasParkedTail), opened);
+            return new(manifest.HasJournal, opened.FindAll(range => manifest.Find(range)!.HasParkedTail), opened)
+            {
+                NameOfType = (range, type) => RecordTypeNames.Of(manifest.Find(range), type),
+            };
         }
         catch (Exception exception) when (exception is WalCorruptionException or NodeStartException)
         {

@@ -13,6 +13,9 @@ internal sealed record ExpectedFiles(bool HasJournal, IReadOnlyList<RangeId> Par
 
     /// <summary>Why the manifest cannot be read; null if it can.</summary>
     public WalCorruptionException? Damage { get; init; }
+
+    /// <summary>Names a type of records in a range's log; null if it is unknown.</summary>
+    public Func<RangeId, byte, string?> NameOfType { get; init; } = (_, _) => null;
 }
 
 /// <summary>Inspects the journal and the parked tails of a node's data directory.</summary>
@@ -108,6 +111,6 @@ internal sealed class JournalInspection(
             $"tail of range {range} incarnation {replica} for {WalFileNames.Segment(segment)} offset {offset}"
         );
         foreach (var record in RecordsOf(tail))
-            output.WriteLine($"  {ReplicaInspection.Describe(record)}");
+            output.WriteLine($"  {ReplicaInspection.Describe(record, expected.NameOfType(range, record.Type))}");
     }
 }

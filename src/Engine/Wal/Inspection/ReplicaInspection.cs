@@ -4,7 +4,13 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>Inspects one replica directory. The first readable segment tells to which replica it belongs.</summary>
-internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string directory, TextWriter output, bool details)
+internal sealed class ReplicaInspection(
+    IWalFileSystem fileSystem,
+    string directory,
+    TextWriter output,
+    bool details,
+    Func<RangeId, byte, string?> nameOfType
+)
 {
     private readonly SegmentFiles _files = new(fileSystem, directory, WalOptions.Default);
     private readonly List<(string Path, SegmentScan Scan)> _scans = [];
@@ -228,7 +234,8 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
             {
                 if (!WalRecordCodec.TryDecode(bytes[position..end], out var record, out var size, out _))
                     return;
-                output.WriteLine($"    {position, 10}   {Describe(record)}");
+                var type = nameOfType(scan.Header.Range, record.Type);
+                output.WriteLine($"    {position, 10}   {Describe(record, type)}");
                 position += size;
             }
         }
@@ -240,7 +247,7 @@ internal sealed class ReplicaInspection(IWalFileSystem fileSystem, string direct
         output.WriteLine($"problem {file} offset {offset}: {reason}");
     }
 
-    public static string Describe(WalRecord record) =>
-        $"record lsn {record.Lsn} epoch {record.Epoch} type {record.Type} flags {record.Flags} "
-        + $"timestamp {record.Timestamp} payload {record.Payload.Length} B";
+    public static string Describe(WalRecord record, string? type) =>
+        $"record lsn {record.Lsn} epoch {record.Epoch} type {record.Type}{(type is null ? "" : $" ({type})")} "
+        + $"flags {record.Flags} timestamp {record.Timestamp} payload {record.Payload.Length} B";
 }

@@ -41,7 +41,8 @@ public static class WalInspector
         var (problems, nodes) = (0, Nodes(fs, dir));
         foreach (var replica in Replicas(fs, dir))
         {
-            var inspection = new ReplicaInspection(fs, replica, output, details);
+            var manifest = details && NodeAround(replica) is { } around ? expectedOf(around) : ExpectedFiles.Unknown;
+            var inspection = new ReplicaInspection(fs, replica, output, details, manifest.NameOfType);
             foreach (var damage in findDamage(replica))
                 inspection.Problem(damage.File, damage.Offset, damage.Reason);
             inspection.Run();
