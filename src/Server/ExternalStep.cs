@@ -21,7 +21,8 @@ public abstract class ExternalStep<TInput, TOutput> : StepHandler, IExternalStep
 
     /// <summary>
     /// Undoes the step. It can come without a <see cref="DoAsync"/>, or while one runs. The receiver must then keep
-    /// that one from having an effect. A step without a compensation needs none.
+    /// that one from having an effect. <see cref="StepContext.TryGetOutput"/> gives the step's output, if the saga has
+    /// one. A step without a compensation needs none.
     /// </summary>
     public virtual Task UndoAsync(TInput input, StepContext context) => throw NoUndo();
 

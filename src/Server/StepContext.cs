@@ -1,3 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using GrainDb.Server.Steps;
+
 namespace GrainDb.Server;
 
 /// <summary>One attempt of a saga's step.</summary>
@@ -32,4 +36,17 @@ public sealed class StepContext(
 
     /// <summary>Is cancelled after the step's <c>timeout</c>, or when the saga leaves this silo.</summary>
     public CancellationToken CancellationToken => cancellationToken;
+
+    /// <summary>
+    /// In an undo, the output of the step. Null if the saga has none, for example because the answer was lost. The
+    /// step may have had its effect even so.
+    /// </summary>
+    public JsonElement? Output { get; init; }
+
+    /// <summary>Reads <see cref="Output"/>, if there is one. JSON that does not fit makes the saga stuck.</summary>
+    public bool TryGetOutput<T>([MaybeNullWhen(false)] out T output)
+    {
+        output = Output is { } json ? StepJson.ReadOutput<T>(json) : default;
+        return Output is not null;
+    }
 }

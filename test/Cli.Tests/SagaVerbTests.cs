@@ -68,6 +68,8 @@ public sealed class SagaVerbTests(ClusterFixture fixture)
         Assert.Equal("""{"n":1.50}""", ended.Steps[0].Output?.GetRawText());
         var history = await _user.SucceedsAsync("saga", "show", "skipped", "--history");
         Assert.Matches("operator +broken +retry by unnamed +once more", history.Text);
+        var rows = await _user.SucceedsAsync("saga", "show", "skipped", "--history", "--json");
+        Assert.Contains("\"sendsOutputs\":true", rows.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -35,6 +35,43 @@ public sealed class GrainStepTests
         }
     }
 
+    [Fact]
+    public async Task An_undo_learns_what_its_step_has_answered()
+    {
+        var released = new List<string>();
+        await using var cluster = await GrainDbCluster.StartAsync(
+            new()
+            {
+                ConfigureNode = silo =>
+                    silo.AddSagaStep<Reserve>("hotel", "reserve", "release").Services.AddSingleton(released),
+            }
+        );
+        var sagas = cluster.Nodes[0].Services.GetRequiredService<LocalDatabase>().Sagas;
+        const string Twice = """
+            {"steps":[{"name":"first","service":"hotel","action":"reserve","compensation":"release"},
+                      {"name":"second","service":"hotel","action":"reserve","compensation":"release"}]}
+            """;
+        await sagas.DefineAsync("twice", 1, Twice, Token);
+
+        await sagas.StartAsync("twice", "t", "a room", Token);
+        await sagas.WaitAsync("t", Token).WaitAsync(Hanging.Limit, Token);
+
+        Assert.Equal(["R-77"], released.Distinct(StringComparer.Ordinal));
+    }
+
+    internal sealed class Reserve(List<string> released) : ExternalStep<string, string>
+    {
+        public override Task<string> DoAsync(string input, StepContext context) =>
+            context.Step == "first" ? Task.FromResult("R-77") : throw new StepRejectedException("no room");
+
+        public override Task UndoAsync(string input, StepContext context)
+        {
+            if (context.TryGetOutput<string>(out var reservation))
+                released.Add(reservation);
+            return Task.CompletedTask;
+        }
+    }
+
     internal sealed class Book(IGrainFactory grains) : ExternalStep<string, int>
     {
         public override Task<int> DoAsync(string input, StepContext context)

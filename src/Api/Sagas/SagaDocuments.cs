@@ -190,6 +190,9 @@ public sealed record SagaEventDocument(
     [Description("Of started: whether paths in inputs can name elements of arrays.")]
     public bool? HasExtendedPaths { get; init; }
 
+    [Description("Of started: whether an undo over HTTP has the output of its step.")]
+    public bool? SendsOutputs { get; init; }
+
     [Description("Of started and stepScheduled.")]
     public JsonElement? Input { get; init; }
 

@@ -29,6 +29,12 @@ internal sealed record SagaCall(
     /// <summary>The action that this call undoes, or null. Several actions can have the same compensation.</summary>
     public string? Undoes { get; init; }
 
+    /// <summary>For an undo, the output of its step; undefined if the saga has none.</summary>
+    public JsonElement Output { get; init; }
+
+    /// <inheritdoc cref="SagaState.SendsOutputs"/>
+    public bool SendsOutput { get; init; }
+
     /// <summary>What an external service recognizes all attempts by.</summary>
     public string IdempotencyKey => $"{Saga}/{Step}/{(IsUndo ? "undo" : "do")}";
 

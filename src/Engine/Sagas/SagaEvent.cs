@@ -43,6 +43,11 @@ public abstract record SagaEvent(DateTimeOffset At)
         /// See <see cref="SagaState.HasExtendedPaths"/>. Releases up to 0.2.0 cannot read a row in which it is true.
         /// </summary>
         public bool HasExtendedPaths { get; init; }
+
+        /// <summary>
+        /// See <see cref="SagaState.SendsOutputs"/>. Releases up to 0.4.0 cannot read a row in which it is true.
+        /// </summary>
+        public bool SendsOutputs { get; init; }
     }
 
     /// <summary>

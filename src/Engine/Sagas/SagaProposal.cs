@@ -79,6 +79,18 @@ public sealed class SagaProposal
         string? traceParent,
         bool hasExtendedPaths,
         Action<SagaVerdict> done
+    ) => Start(id, definition, isVersionFixed, input, traceParent, hasExtendedPaths, sendsOutputs: false, done);
+
+    /// <summary>Also says whether a new saga gets <see cref="SagaState.SendsOutputs"/>.</summary>
+    internal static SagaProposal Start(
+        string id,
+        SagaDefinition definition,
+        bool isVersionFixed,
+        JsonElement input,
+        string? traceParent,
+        bool hasExtendedPaths,
+        bool sendsOutputs,
+        Action<SagaVerdict> done
     )
     {
         ArgumentNullException.ThrowIfNull(definition);
@@ -92,6 +104,7 @@ public sealed class SagaProposal
                     {
                         TraceParent = traceParent,
                         HasExtendedPaths = hasExtendedPaths,
+                        SendsOutputs = sendsOutputs,
                     }
                 );
             return

@@ -21,6 +21,7 @@ public sealed record SagaState
         StartedAt = started.At;
         TraceParent = started.TraceParent;
         HasExtendedPaths = started.HasExtendedPaths;
+        SendsOutputs = started.SendsOutputs;
         Steps = [.. definition.Steps.Select(step => new SagaStepState(step))];
     }
 
@@ -44,6 +45,12 @@ public sealed record SagaState
     /// every node builds the same inputs at any time.
     /// </summary>
     public bool HasExtendedPaths { get; }
+
+    /// <summary>
+    /// Whether an undo over HTTP has the output of its step. It is fixed at the start, because a service may refuse an
+    /// idempotency key that comes again with another body.
+    /// </summary>
+    public bool SendsOutputs { get; }
 
     /// <summary>The number of rows, which is also the sequence number of the next one.</summary>
     public int Rows { get; private init; } = 1;

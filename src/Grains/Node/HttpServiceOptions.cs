@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using GrainDb.Engine.Sagas;
 
 namespace GrainDb.Grains.Sagas.Http;
@@ -13,6 +14,9 @@ public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionar
     /// Steps that are already scheduled keep their form.
     /// </summary>
     public bool QuotedKeys { get; init; }
+
+    /// <summary>Headers of every call, such as <c>Authorization</c>. No message shows their values.</summary>
+    public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>The most HTTP services that a cluster may have.</summary>
     public const int MaxServices = 100;
@@ -32,6 +36,18 @@ public sealed record HttpServiceOptions(string Name, Uri Url, IReadOnlyDictionar
             || Url.Fragment.Length > 0
         )
             return "the URL must be http:// or https://, without user and fragment";
+        using var probe = new HttpRequestMessage();
+        foreach (var (name, value) in Headers)
+        {
+            if (
+                name.ToLowerInvariant() is "idempotency-key" or "transfer-encoding"
+                || !probe.Headers.TryAddWithoutValidation(name, value)
+            )
+                return $"header '{name}': the name is invalid, or the node sets this header itself";
+            if (string.IsNullOrEmpty(value) || value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+                return $"header '{name}': the value must be one line of printable ASCII";
+        }
+
         if (Actions.Count is 0 or > MaxActions)
             return $"a service has 1 to {MaxActions} actions";
         return

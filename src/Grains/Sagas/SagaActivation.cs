@@ -1,5 +1,7 @@
 using System.Text.Json;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
@@ -38,6 +40,7 @@ internal sealed class SagaActivation(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
+    CatalogCache catalog,
     MemoryGuard memory,
     IHostApplicationLifetime host,
     DatabaseTime time,
@@ -162,6 +165,7 @@ internal sealed class SagaActivation(
                     input,
                     start.TraceParent,
                     hasExtendedPaths: true,
+                    sendsOutputs: catalog.Current?.AllNodesKnow(NodeRow.FormatOf050) ?? false,
                     done
                 ),
             budget.Left

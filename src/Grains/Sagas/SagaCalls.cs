@@ -119,6 +119,8 @@ internal sealed class SagaCalls(
         {
             StartedAt = saga.StartedAt,
             Undoes = isUndo ? step.Step.Action : null,
+            Output = isUndo ? step.Output : default,
+            SendsOutput = saga.SendsOutputs,
         };
 
     private static Activity? Begin(SagaState state, SagaAction.Call call, string action)

@@ -25,7 +25,10 @@ internal sealed class StepRunner(
     public async Task<SagaCallResult> RunAsync(RegisteredStep step, SagaCall call, CancellationToken cancellationToken)
     {
         RequestContext.Clear(); // it belongs to whatever call activated the saga
-        var context = new StepContext(call.Saga, call.Step, call.Attempt, call.IdempotencyKey, cancellationToken);
+        var context = new StepContext(call.Saga, call.Step, call.Attempt, call.IdempotencyKey, cancellationToken)
+        {
+            Output = call.Output.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : call.Output,
+        };
         try
         {
             return step.IsTransactional

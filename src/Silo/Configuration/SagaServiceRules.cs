@@ -6,12 +6,12 @@ namespace GrainDb.Silo.Configuration;
 
 /// <summary>
 /// Reads the services that sagas can call over HTTP. <c>SagaTargets</c> lists the permitted schemes, hosts and ports.
-/// <c>SagaServices</c> has the services by name, each with <c>Url</c>, <c>Actions</c> and <c>QuotedKeys</c>.
-/// <c>Actions</c> maps each action to the one that undoes it, or to an empty text for none.
+/// <c>SagaServices</c> has the services by name, each with <c>Url</c>, <c>Actions</c>, <c>QuotedKeys</c> and
+/// <c>Headers</c>. <c>Actions</c> maps each action to the one that undoes it, or to an empty text for none.
 /// </summary>
 internal static class SagaServiceRules
 {
-    private static readonly string[] SettingsOfService = ["Url", "Actions", "QuotedKeys"];
+    private static readonly string[] SettingsOfService = ["Url", "Actions", "QuotedKeys", "Headers"];
 
     public static IReadOnlySet<string> ReadTargets(string text) =>
         text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
@@ -57,7 +57,16 @@ internal static class SagaServiceRules
         var isQuoted = false;
         if (service["QuotedKeys"] is { } quoted && !bool.TryParse(quoted, out isQuoted))
             throw Refused(service.GetSection("QuotedKeys"), $"'{quoted}' must be true or false");
-        var options = new HttpServiceOptions(service.Key, url, actions) { QuotedKeys = isQuoted };
+        var headers = service.GetSection("Headers");
+        if (!string.IsNullOrEmpty(headers.Value))
+            throw Refused(headers, "needs a member for each header, such as Headers:Authorization");
+        var options = new HttpServiceOptions(service.Key, url, actions)
+        {
+            QuotedKeys = isQuoted,
+            Headers = headers
+                .GetChildren()
+                .ToDictionary(header => header.Key, header => header.Value ?? "", StringComparer.Ordinal),
+        };
         if (options.WhyNot() is { } problem)
             throw Refused(service, problem);
         return targets.Contains(SagaHttpOptions.TargetOf(url))

@@ -21,7 +21,10 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         "warehouse",
         new Uri("http://127.0.0.1:9/calls"),
         new Dictionary<string, string?> { ["pick"] = "return" }
-    );
+    )
+    {
+        Headers = new Dictionary<string, string> { ["Authorization"] = "Bearer t" },
+    };
 
     [Theory]
     [InlineData(200, """{"parcel":7}""", SagaCallStatus.Completed, "")]
@@ -35,6 +38,8 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     [InlineData(401, "", SagaCallStatus.Bug, "answered 401")]
     [InlineData(404, "<html>", SagaCallStatus.Bug, "answered 404")]
     [InlineData(422, """{"reason":"too heavy"}""", SagaCallStatus.Rejected, "422: too heavy")]
+    [InlineData(422, """{"error":"x","message":"card expired"}""", SagaCallStatus.Rejected, "422: card expired")]
+    [InlineData(422, """{"error":"no room"}""", SagaCallStatus.Rejected, "422: no room")]
     [InlineData(408, "", SagaCallStatus.Unknown, "answered 408")]
     [InlineData(
         409,
@@ -336,6 +341,25 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         Assert.Contains("redirects are not followed", result.Reason, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, """ "input":{"piece":1},"output":"R-77"}""")]
+    [InlineData(false, """ "input":{"piece":1}}""")]
+    public async Task An_undo_has_the_output_unless_an_older_node_may_have_sent_it_without(bool sends, string end)
+    {
+        using var http = new Outside((_, _) => Task.FromResult(Answer(204, "")));
+        var undo = Call(cluster.NewName("saga")) with
+        {
+            Action = "return",
+            IsUndo = true,
+            Output = JsonElement.Parse("\"R-77\""),
+            SendsOutput = sends,
+        };
+
+        await Service(http).CallAsync(undo, TestContext.Current.CancellationToken);
+
+        Assert.EndsWith(end.Trim(), Assert.Single(http.Requests).Body, StringComparison.Ordinal);
+    }
+
     private static SagaCall Call(string saga) => OrderCluster.Call("pick", saga, isUndo: false, new { piece = 1 });
 
     private HttpSagaService Service(Outside http, int node = 0, bool isQuoted = false) =>
@@ -381,6 +405,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
         )
         {
             Assert.NotNull(request.Content!.Headers.ContentLength); // not every service reads a body in chunks
+            Assert.Equal("Bearer t", request.Headers.Authorization?.ToString());
             Requests.Add(
                 (
                     request.Headers.GetValues("Idempotency-Key").Single(),

@@ -112,13 +112,21 @@ internal sealed class HttpSagaService(
         // A byte array has a known length. Some services cannot read chunked bodies.
         var content = new ByteArrayContent(
             JsonSerializer.SerializeToUtf8Bytes(
-                new HttpCallBody(call.Saga, call.Step, call.Action, call.Input),
+                new HttpCallBody(
+                    call.Saga,
+                    call.Step,
+                    call.Action,
+                    call.Input,
+                    call.SendsOutput ? call.Output : default
+                ),
                 SagaJson.Options
             )
         );
         content.Headers.ContentType = JsonType;
         using var request = new HttpRequestMessage(HttpMethod.Post, options.Url) { Content = content };
         request.Headers.Add(IdempotencyHeader, key);
+        foreach (var (name, value) in options.Headers)
+            request.Headers.TryAddWithoutValidation(name, value);
         request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
         try
         {
@@ -170,5 +178,5 @@ internal sealed class HttpSagaService(
         return length > SagaLimits.MaxDocumentBytes ? ([], true) : (buffer[..length], false);
     }
 
-    private sealed record HttpCallBody(string Saga, string Step, string Action, JsonElement Input);
+    private sealed record HttpCallBody(string Saga, string Step, string Action, JsonElement Input, JsonElement Output);
 }
