@@ -43,7 +43,7 @@ public static class WalTool
         }
         catch (Exception exception) when (exception is IOException or WalCorruptionException or NodeStartException)
         {
-            throw new StartRefusedException($"wal replay: {exception.Message}");
+            throw new StartRefusedException($"wal replay: {exception.Message}", exception);
         }
 
         return isWhole ? ExitCode.Success : ExitCode.Failed;
