@@ -78,8 +78,11 @@ launch() { # node; returns at once
     # In a session of its own, so that Ctrl-C in this terminal does not reach it. $! is the node itself: setsid replaces
     # itself.
     : >"$data/run/$node.out"
-    GrainDb__MemoryMegabytes=${GrainDb__MemoryMegabytes:-$(budget)} \
-        setsid "$binary" --node "$node" --http "$(url "$node")" \
+    if [ -z "${GrainDb__MemoryMegabytes:-}${DOTNET_GCHeapHardLimit:-}${DOTNET_GCHeapHardLimitPercent:-}" ] &&
+        ! grep -qis MemoryMegabytes appsettings.json; then
+        GrainDb__MemoryMegabytes=$(budget) && export GrainDb__MemoryMegabytes
+    fi
+    setsid "$binary" --node "$node" --http "$(url "$node")" \
         --silo-port "$((silo_base + number))" --gateway-port "$((gateway_base + number))" --advertise 127.0.0.1 \
         --data "$data" --membership "file:$data/cluster" --bootstrap "$(bootstrap)" \
         >"$data/run/$node.out" 2>>"$data/run/$node.log" </dev/null &

@@ -22,8 +22,19 @@ internal static class SagaSignals
     private static bool Uses(SagaStep step, string name) =>
         step.WaitFor == name || SagaTemplate.Texts(step.Input).Any(text => SagaPath.Of(text)?.MayRead(name) ?? false);
 
-    private static bool AreSame(JsonElement first, JsonElement second) =>
-        IsNone(first) || IsNone(second) ? IsNone(first) && IsNone(second) : JsonElement.DeepEquals(first, second);
+    private static bool AreSame(JsonElement first, JsonElement second)
+    {
+        try
+        {
+            return IsNone(first) || IsNone(second)
+                ? IsNone(first) && IsNone(second)
+                : JsonElement.DeepEquals(first, second);
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            return first.GetRawText() == second.GetRawText(); // a number has an exponent beyond an int
+        }
+    }
 
     private static bool IsNone(JsonElement value) => value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
 }

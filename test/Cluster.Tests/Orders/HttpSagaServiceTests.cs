@@ -36,6 +36,7 @@ public sealed class HttpSagaServiceTests(OrderCluster cluster) : IClassFixture<O
     [InlineData(302, "", SagaCallStatus.Bug, "redirects are not followed")]
     [InlineData(400, """{"title":"bad"}""", SagaCallStatus.Bug, "400: bad")]
     [InlineData(401, "", SagaCallStatus.Bug, "answered 401")]
+    [InlineData(401, """{"message":"invalid token s3cret"}""", SagaCallStatus.Bug, "answered 401")]
     [InlineData(404, "<html>", SagaCallStatus.Bug, "answered 404")]
     [InlineData(422, """{"reason":"too heavy"}""", SagaCallStatus.Rejected, "422: too heavy")]
     [InlineData(422, """{"error":"x","message":"card expired"}""", SagaCallStatus.Rejected, "422: card expired")]

@@ -53,7 +53,8 @@ internal static class HttpAnswer
 
     /// <summary>
     /// The reason that people see: the <c>detail</c>, <c>reason</c> or <c>title</c> of a problem document, or else
-    /// a <c>message</c> or an <c>error</c>. Other bodies may contain anything and are not shown.
+    /// the <c>message</c> or <c>error</c> of a rejection. Other bodies may contain anything, such as a refused token,
+    /// and are not shown.
     /// </summary>
     private static string Reason(int number, ReadOnlySpan<byte> body)
     {
@@ -65,7 +66,8 @@ internal static class HttpAnswer
                 && problem is { ValueKind: JsonValueKind.Object } document
             )
             {
-                foreach (var member in (ReadOnlySpan<string>)["detail", "reason", "title", "message", "error"])
+                string[] members = ["detail", "reason", "title"];
+                foreach (var member in number == 422 ? [.. members, "message", "error"] : members)
                 {
                     if (document.TryGetProperty(member, out var text) && text.ValueKind == JsonValueKind.String)
                         return SagaLimits.Shorten($"{number}: {text.GetString()}");
