@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Silo.Clustering;
@@ -49,9 +50,10 @@ internal sealed class RunningNode(string name, IHost host) : IAsyncDisposable
                 await host.StartAsync(_givenUp.Token);
             }
             catch (Exception exception)
-                when (StartFailure.NamePorts(exception, Get<IOptions<EndpointOptions>>().Value) is { } named)
             {
-                throw named;
+                if (StartFailure.NamePorts(exception, Get<IOptions<EndpointOptions>>().Value) is { } named)
+                    ExceptionDispatchInfo.Throw(named);
+                throw;
             }
         });
 
