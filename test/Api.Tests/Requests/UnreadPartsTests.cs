@@ -53,7 +53,15 @@ public sealed class UnreadPartsTests
     public async Task A_mistyped_header_is_logged_at_a_bounded_rate_and_its_request_goes_on()
     {
         var (time, log, served) = (new FakeTimeProvider(), new Lines(), 0);
-        var middleware = new UnknownHeaders(_ => Task.FromResult(served++), time, log);
+        var middleware = new UnknownHeaders(
+            _ =>
+            {
+                served++;
+                return Task.CompletedTask;
+            },
+            time,
+            log
+        );
         var context = new DefaultHttpContext();
         context.Request.Headers["GrainDb-Consistancy"] = "all";
 

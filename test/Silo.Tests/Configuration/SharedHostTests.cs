@@ -20,6 +20,7 @@ public sealed class SharedHostTests
         {
             Environment = { ["GRAINDB_BINARY"] = folder["node"], ["GRAINDB_DATA"] = folder.Path },
             RedirectStandardError = true,
+            UseShellExecute = false,
         };
 
         using var script = Process.Start(start)!;
