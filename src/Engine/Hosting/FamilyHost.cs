@@ -173,8 +173,16 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         if (slot.Logged is { IsOutOfMemory: true })
             slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
         slot.NoticeFailure();
-        if (slot.Life.AwaitsFiles && await scheduler.RunAsync(() => MayHaveFiles(slot.Range)))
+
+        // Only a leader's attempt declares a voter lost, so the others leave the next attempt to it. And a leader must
+        // not wait for this look: a heartbeat takes only an answer that is there at once.
+        if (slot.Life.AwaitsFiles && !byLeader)
+        {
+            if (!await scheduler.RunAsync(() => MayHaveFiles(slot.Range)))
+                return;
             slot.Life.FilesReturned();
+        }
+
         if (!await Storage.Admission || _isStopping || !slot.Life.ShouldOpen())
             return;
         await CloseAsync(slot, checkpoint: false, CancellationToken.None);

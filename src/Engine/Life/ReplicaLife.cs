@@ -68,8 +68,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     /// <summary>Whether another replica has to take its place.</summary>
     public bool IsLost => _brokenReason is not null && _remedy == Remedy.Replace;
 
-    /// <summary>Whether it is lost only because the last opening found none of its files.</summary>
-    internal bool AwaitsFiles => IsLost && _lacksFiles;
+    /// <summary>Whether it is broken only because the last opening found none of its files.</summary>
+    internal bool AwaitsFiles => _brokenReason is not null && _lacksFiles;
 
     /// <summary>Whether its disk has failed or its files were away, so that a later opening may succeed.</summary>
     internal bool AwaitsDisk => _brokenReason is null ? _unmendedReason is not null : _hasDiskFailed || _lacksFiles;
@@ -127,7 +127,8 @@ public sealed class ReplicaLife(bool votes, TimeProvider time, Action<LifeNews, 
     public void RanOutOfMemory() => BreakWith(Remedy.Reopen, LifeNews.OutOfMemory, OutOfMemory.Reason);
 
     /// <summary>The files that it <see cref="AwaitsFiles">awaited</see> are there.</summary>
-    internal void FilesReturned() => (_remedy, _reopenedAt) = (Remedy.Reopen, null);
+    internal void FilesReturned() =>
+        (_remedy, _reopenedAt, _lacksFiles, _hasDiskFailed) = (Remedy.Reopen, null, false, true);
 
     /// <summary>The replica left memory.</summary>
     public void Closed() => _state = LifeState.Idle;
