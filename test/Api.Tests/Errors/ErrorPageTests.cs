@@ -13,6 +13,7 @@ public sealed partial class ErrorPageTests
     /// <summary>Words of the manual that only look like codes of the server.</summary>
     private static readonly string[] OtherNames =
     [
+        "mem_limit",
         "all_proxy",
         "charge_payment",
         "connect_failed",

@@ -6,7 +6,7 @@ import { browser, cluster, scenario } from '../support/scenario.js';
 
 const KEYS = ['twitter', '/twitter', 'u/https://a.example/x', 'u/a/../b'];
 /** What most people write. nginx then decodes and normalizes paths, and leaves redirects as they are. */
-const PLAIN = { '$graindb_target;': '/;', 'proxy_redirect / /db/;': '' };
+const PLAIN = { '$db_target;': '/;', 'proxy_redirect / /db/;': '' };
 
 const proxied = (title, changes, run) =>
     scenario(`behind nginx, ${title}`, { role: 'reader' }, () => behindNginx(cluster.url, changes, run));

@@ -160,7 +160,7 @@ public sealed class ParkedTailTests : IDisposable
     [Fact]
     public void A_volume_whose_reads_fail_does_not_pass_for_a_bad_sector()
     {
-        _rig.Absence = new(Node, AbsenceKind.Failing) { AfterCalls = 2 }; // the anchor opens, and has its length
+        _rig.Absence = new(Node, AbsenceKind.NotFound) { AfterCalls = 2 }; // the anchor opens, and has its length
 
         var failure = Assert.Throws<WalIOException>(() => _rig.Storage.Files.Create($"{First}/probe"));
 

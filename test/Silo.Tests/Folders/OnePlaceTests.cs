@@ -19,7 +19,7 @@ public sealed class OnePlaceTests
     [InlineData(@"new RangeLeader\(", "ReplicaHost ReplicatedValue")]
     [InlineData(@"\.LeadAsync\(", "Keyspace.Locks LeaderCampaign LocalKeyspace.Locks")] // a user's election
     [InlineData(@"\.StandAsync\b", "OrleansNodes")]
-    [InlineData(@"\.WakeAsync\b", "SagaGrain SagaRoutes SagaSupervisor")] // the first two only pass it on
+    [InlineData(@"\.WakeAsync\b", "SagaRoutes SagaSupervisor")] // the first two only pass it on
     [InlineData(@"bool CanLead\(", "HealthView")]
     [InlineData(@"\b(IsStopping|HasWrongClock)\b", "CampaignGate HealthView NodeHealth NodeVerdict")]
     public void Only_these_files_have(string pattern, string files) =>
