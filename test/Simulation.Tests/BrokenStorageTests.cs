@@ -32,7 +32,7 @@ public sealed class BrokenStorageTests
             Volumes = true,
             Scenario = Scenario.None,
         }.Plain();
-        SeedSearch.Notices(Error, knownSeed: 33, seed =>
+        SeedSearch.Notices(Error, knownSeed: 162, seed =>
             Run.One(seed, options, Trace.None)
                 .Violations.Any(broken => broken.Contains("two records were applied", StringComparison.Ordinal))
         );
