@@ -44,7 +44,10 @@ public sealed class PowerCutTests
     private static async Task CutAsync(ClusterNode node)
     {
         var unsynced = new FileInfo(Path.Combine(node.DataRoot, $"unsynced-{Guid.NewGuid():N}"));
-        await File.WriteAllTextAsync(unsynced.FullName, "lost", Token);
+
+        // Appending truncates nothing. ext4 writes a truncated file out when it is closed, and a sync that the paused
+        // node still has under way would then make it durable.
+        await File.AppendAllTextAsync(unsynced.FullName, "lost", Token);
         node.VolatileDisk!.CutPower();
         await node.KillAsync(Token);
         node.VolatileDisk.Restore();
