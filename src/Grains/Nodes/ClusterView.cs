@@ -330,12 +330,29 @@ internal sealed partial class ClusterView(
             }
             catch (GrainDbException exception) when (!cancellationToken.IsCancellationRequested)
             {
-                first ??= exception.Failure; // the next range may free the room that this one lacks
+                // The next range may free the room that this one lacks. One that was deleted meanwhile has no garbage.
+                if (first is null && !await IsDeletedAsync(range.Descriptor.Id, cancellationToken))
+                    first = exception.Failure;
             }
         }
 
         if (first is not null)
             throw new GrainDbException(first);
+    }
+
+    /// <summary>Also true while its keyspace is being deleted. False if the catalog cannot be read.</summary>
+    private async Task<bool> IsDeletedAsync(RangeId range, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var snapshot = await meta.RefreshAsync(cancellationToken);
+            return snapshot.FindRange(range) is not { } row
+                || snapshot.FindKeyspace(row.Keyspace) is { State: KeyspaceState.Deleting or KeyspaceState.Closed };
+        }
+        catch (GrainDbException)
+        {
+            return false;
+        }
     }
 
     private Task CommandAsync(RangeId range, Func<IKeyRangeGrain, Task> command, CancellationToken cancellationToken) =>
