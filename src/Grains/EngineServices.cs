@@ -76,6 +76,7 @@ internal static class EngineServices
         services.Offer(node => node.Repairs.Failover);
         services.Offer(node => node.Repairs.LostWrites);
         services.Offer(node => node.Repairs.Damaged);
+        services.Offer(node => node.Maintenance.Roles);
         services.Offer(node => node.Maintenance.Garbage);
         services.Offer(node => node.Maintenance.Ranges);
         services.Offer<IKeyspaceCatalog>(node => node.Control.Keyspaces);
@@ -107,6 +108,7 @@ internal static class EngineServices
             Clock = provider.GetRequiredService<HybridLogicalClock>(),
             Files = provider.GetRequiredService<IWalFileSystem>(),
             Nodes = provider.GetRequiredService<INodes>(),
+            Profiler = provider.GetRequiredService<RequestProfiler>(),
             Logs = provider.GetRequiredService<ILoggerFactory>(),
             Taps = provider.GetRequiredService<NodeTaps>(),
             Bounds = NodeBounds.Default,

@@ -76,6 +76,7 @@ public static class GrainDbNode
             provider.GetRequiredService<DatabaseTime>(),
             HybridLogicalClock.DefaultMaxOffset
         ));
+        services.TryAddSingleton(DashboardProfiler.Bind);
         services.AddEngine();
         services.AddSingleton<RemoteNodes>();
         services.AddSingleton<LiveNodes>();
@@ -108,6 +109,7 @@ public static class GrainDbNode
         services.AddPart<OldNodeWatch>();
         services.AddSingleton<IRegions, RegionViews>();
         services.AddPart<RegionInstruments>();
+        services.AddPart<RoleActivations>();
         services.AddPart<DueSplits>();
         services.AddPart<NodeInstruments>();
         services.AddPart<DescriptorWatch>();

@@ -1,12 +1,13 @@
 import { describe } from 'node:test';
 import { accessCases } from './cases/access.js';
 import { clusterCases } from './cases/cluster.js';
+import { dashboardCases } from './cases/dashboard.js';
 import { keyCases } from './cases/keys.js';
 import { logicCases } from './cases/logic.js';
 import { proxyCases } from './cases/proxy.js';
 import { regionCases } from './cases/regions.js';
 import { sagaCases } from './cases/sagas.js';
-import { start, startLazily, startRegions } from './support/scenario.js';
+import { start, startLazily, startRegions, startWeighted } from './support/scenario.js';
 
 describe('without a browser', logicCases);
 describe('in Chromium', () => {
@@ -16,6 +17,10 @@ describe('in Chromium', () => {
     sagaCases();
     proxyCases();
     clusterCases(); // last, because it kills the nodes
+});
+describe('with weights', () => {
+    startLazily(startWeighted);
+    dashboardCases();
 });
 describe('with regions', () => {
     startLazily(startRegions);

@@ -198,7 +198,18 @@ public sealed class SeedTests
     [InlineData(112)] // a follower's checkpoint was opened before a new mount, and is read after it
     [InlineData(176)] // a replica closes, and cannot delete the half of a snapshot
     public void A_replica_serves_again_when_its_volume_is_back(int seed) =>
-        Assert.Empty(Run.One(seed, new() { Volumes = true, Scenario = Scenario.None }, Trace.None).Violations);
+        Assert.Empty(
+            Run.One(
+                seed,
+                new()
+                {
+                    Volumes = true,
+                    Deactivations = false,
+                    Scenario = Scenario.None,
+                },
+                Trace.None
+            ).Violations
+        );
 
     [Fact]
     public void No_seed_with_regions_breaks_a_promise()

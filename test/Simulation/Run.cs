@@ -124,6 +124,11 @@ internal static class Run
         _ = new Rebalancer(cluster, troubles);
         if (profile.HasAbsences)
             _ = new VolumeTroubles(cluster);
+        if (
+            profile.Scenario == Scenario.None
+            && (options.Deactivations ?? world.NewRandom("deactivations").Next(4) == 0)
+        )
+            new Deactivations(cluster).Next();
 
         var bounded = profile.HasRegions ? new BoundedClient(cluster) : null;
         if (profile.Scenario == Scenario.None && options.WantsTinyMemory(world.NewRandom("memory")))

@@ -41,6 +41,9 @@ internal sealed record RunOptions
     /// <summary>Whether volumes go away and come back; null for in some runs that follow no scenario.</summary>
     public bool? Volumes { get; init; }
 
+    /// <summary>Whether nodes end roles at random; null for in some runs that follow no scenario.</summary>
+    public bool? Deactivations { get; init; }
+
     /// <summary>Whether a director interferes; null for in half of the runs that follow no scenario.</summary>
     public bool? Interference { get; init; }
 
@@ -63,6 +66,7 @@ internal sealed record RunOptions
             OnDisk = OnDisk ?? false,
             Windows = Windows ?? false,
             Volumes = Volumes ?? false,
+            Deactivations = Deactivations ?? false,
             Expiries = Expiries ?? false,
             TinyMemory = TinyMemory ?? false,
         };

@@ -24,7 +24,7 @@ internal enum ElectionReason
     /// <summary>The leader's node is stopping.</summary>
     Drain,
 
-    /// <summary>An operator transferred the leadership.</summary>
+    /// <summary>An operator transferred the leadership, or deactivated its grain.</summary>
     Operator,
 
     /// <summary>The transferee of a handover did not win.</summary>

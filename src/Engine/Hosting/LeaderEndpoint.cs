@@ -36,7 +36,8 @@ internal class LeaderEndpoint(
     /// <remarks>Most calls find a leader at once, and then need nothing of their own.</remarks>
     protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
-        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask,
+        string method = ""
     ) => host.FindLeader(range) is { } leader ? ask(leader, request) : AskLaterAsync(request, ask);
 
     protected async Task<RangeLeader> RequireLeaderAsync() =>

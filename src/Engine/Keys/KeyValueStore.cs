@@ -169,13 +169,18 @@ internal sealed class KeyValueStore(
             return ReadResult.Failed(invalid);
         consistency = ReadRouting.For(asOf, consistency);
 
+        var timing = router.Profiler.Begin(RangeRole.Leader, nameof(IKeyRange.ReadAsync));
+
         // A leader that can answer at once is the freshest and nearest replica of all, whatever is asked for.
         if (
             catalog.Current is { } view
             && KeyRoute.Find(view, keyspace, key) is { Range: { } range } known
             && host.FindLeader(range.Id)?.TryRead(RequestOf(known)) is { } atOnce
         )
+        {
+            timing.End();
             return atOnce;
+        }
 
         // The API leaves reads of a key in the thread that serves their socket.
         await nodes.LeaveSocketThreadAsync();

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -65,7 +66,8 @@ internal abstract class LeaderOperations : IKeyRange
 
     protected abstract ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
-        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask,
+        [CallerMemberName] string method = ""
     )
         where TResult : IFailable<TResult>?;
 }

@@ -27,11 +27,19 @@ internal sealed class LeaderRoutes(
 
     public LeaderFinder Finder => finder;
 
+    public RequestProfiler Profiler { get; init; } = RequestProfiler.None;
+
     /// <param name="range">The range.</param>
     /// <param name="descriptor">The range as this node knows it; null if it does not.</param>
     /// <exception cref="GrainDbException">Most of its voters are in unreachable regions.</exception>
     public IKeyRange Find(RangeId range, RangeDescriptor? descriptor) =>
-        (IKeyRange?)host.FindLeader(range) ?? FindRemote(range, descriptor);
+        FindLocal(range) ?? FindRemote(range, descriptor);
+
+    /// <summary>Null if this node does not lead the range.</summary>
+    public IKeyRange? FindLocal(RangeId range) =>
+        host.FindLeader(range) is not { } leader ? null
+        : Profiler.IsOn ? new ProfiledLeader(leader, Profiler)
+        : leader;
 
     /// <inheritdoc cref="Find"/>
     public RemoteLeader FindRemote(RangeId range, RangeDescriptor? descriptor)

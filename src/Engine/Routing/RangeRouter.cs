@@ -36,6 +36,8 @@ internal sealed partial class RangeRouter(
     /// <summary>The last bound of a write of the catalog. Its caller usually cancels it sooner.</summary>
     private static readonly TimeSpan CatalogWriteTimeout = TimeSpan.FromMinutes(2);
 
+    public RequestProfiler Profiler => routes.Profiler;
+
     /// <summary>The leader of a range, for one attempt. One on this node is called directly.</summary>
     /// <exception cref="GrainDbException">Most of its voters are in unreachable regions.</exception>
     public IKeyRange Leader(RangeId range) => routes.Find(range, catalog.Find(range));

@@ -45,7 +45,8 @@ internal sealed class RemoteLeader(
 
     protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
-        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask,
+        string method = ""
     ) =>
         AskNodeAsync((Own: this, request, ask), static (node, call, began) =>
             call.Own.SendAsync(node, call.request, call.ask, began)

@@ -17,7 +17,7 @@ internal sealed class ControlParts
     {
         var (nodes, leaders, options, time) = (host.Nodes, replicas.Leaders, host.Control, host.Time);
         Finder = new(nodes, leaders, options, time);
-        Routes = new(nodes, leaders, Finder, mail, options, time);
+        Routes = new(nodes, leaders, Finder, mail, options, time) { Profiler = host.Profiler };
         File = new(host.Settings, replicas.Storage, time, host.Log<CatalogFile>());
         View = new(File, Routes, nodes, host.Clock, time, host.Log<RangeRouter>())
         {

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Mail;
-using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -10,7 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Wiring;
 
 /// <summary>Hands the requests of envelopes to the node's replicas and leaders.</summary>
-internal sealed partial class LetterDesk(Node own, INodes nodes, ILogger<LetterDesk> logger) : ILetterDesk
+internal sealed partial class LetterDesk(Node own, INodes nodes, RequestProfiler profiler, ILogger<LetterDesk> logger)
+    : ILetterDesk
 {
     /// <summary>Orleans drops the calls to a node that stops, and an answer in an envelope is a call.</summary>
     public bool MayPost(string node) => !own.Replicas.Leaders.IsLeaving && nodes.Health.CanLead(node);
@@ -18,9 +18,17 @@ internal sealed partial class LetterDesk(Node own, INodes nodes, ILogger<LetterD
     public bool TryAnswer(RangeId range, object? request, Reply reply) =>
         request switch
         {
-            AppendRequest append => reply.With(own.Acceptors.QueueAsync(range, append)),
-            MergeRequest merge => reply.With(own.Replicas.Eventual.MergeAsync(range, merge)),
-            _ => own.Replicas.Leaders.FindLeader(range) is { } leader && TryAsk(leader, request, reply),
+            AppendRequest append => reply.With(
+                profiler
+                    .Begin(RangeRole.Replica, nameof(own.Acceptors.AppendAsync))
+                    .EndAfterAsync(own.Acceptors.QueueAsync(range, append))
+            ),
+            MergeRequest merge => reply.With(
+                profiler
+                    .Begin(RangeRole.EventualReplica, nameof(own.Replicas.Eventual.MergeAsync))
+                    .EndAfterAsync(own.Replicas.Eventual.MergeAsync(range, merge))
+            ),
+            _ => own.Control.Routes.FindLocal(range) is { } leader && TryAsk(leader, request, reply),
         };
 
     public void ReportFailure(Exception exception)
@@ -31,7 +39,7 @@ internal sealed partial class LetterDesk(Node own, INodes nodes, ILogger<LetterD
             Failed(logger, exception);
     }
 
-    private static bool TryAsk(RangeLeader leader, object? request, Reply reply) =>
+    private static bool TryAsk(IKeyRange leader, object? request, Reply reply) =>
         request switch
         {
             RangeWrite write => reply.With(leader.WriteAsync(write)),

@@ -11,6 +11,7 @@ internal sealed class MaintenanceParts
     {
         var (node, options, scheduler, time) = (host.Settings, host.Storage, host.Scheduler, host.Time);
         var (storage, memory, runs, view) = (replicas.Storage, replicas.Memory, replicas.Runs, control.View);
+        Roles = new(replicas.Strong, replicas.Eventual, view, control.Handover, control.Observer);
         Garbage = new(view, storage, memory, runs, host.Clock, scheduler);
         var idle = new IdleGarbage(
             node,
@@ -57,6 +58,8 @@ internal sealed class MaintenanceParts
             ),
         ];
     }
+
+    public RangeRoles Roles { get; }
 
     public GarbageCollection Garbage { get; }
 

@@ -19,7 +19,7 @@ internal sealed class Node : IDisposable
     {
         // Leaders report to recovery, and recovery calls leaders. No leader exists before the constructor has ended.
         Reports = new(range => Requests!.Regions.UnreachableRegionOf(range), () => Requests!.Recovery);
-        var desk = new LetterDesk(this, host.Nodes, host.Log<LetterDesk>());
+        var desk = new LetterDesk(this, host.Nodes, host.Profiler, host.Log<LetterDesk>());
         Mail = new(
             new(host.Settings.Name, host.Carrier, desk, host.Bounds.Mail, host.Scheduler, host.Secrets, host.Time)
         );

@@ -51,6 +51,8 @@ internal sealed record NodeEnvironment
     /// <summary>Gets how long a one-request transaction took, and why it did not commit.</summary>
     public required Action<TimeSpan, Failure?> OnTransactionAnswered { get; init; }
 
+    public required RequestProfiler Profiler { get; init; }
+
     public required ILoggerFactory Logs { get; init; }
 
     public required NodeTaps Taps { get; init; }

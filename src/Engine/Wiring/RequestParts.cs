@@ -34,7 +34,15 @@ internal sealed class RequestParts : IDisposable
         Context = host.Taps.Coordination(NewContext(host, leaders, view));
 
         Refusals = new(view, router);
-        var reads = new ReadRouting(nodes, leaders, view, router, own.ScanAsync, time);
+        var reads = new ReadRouting(
+            nodes,
+            leaders,
+            view,
+            router,
+            (range, scan) =>
+                host.Profiler.Begin(RangeRole.Replica, nameof(own.ScanAsync)).EndAfterAsync(own.ScanAsync(range, scan)),
+            time
+        );
         Keys = new(view, control.Requests, nodes, leaders, router, reads, control.Fence, Refusals, Context, time);
         Lookups = new(router, reads);
         Feeds = new(view, control.Requests, router, nodes, clock, time);

@@ -55,6 +55,7 @@ internal sealed class EventualCoordinator(
         return result with
         {
             Region = node.Region,
+            Failure = RepeatIfUnloaded(result.Failure, replica!),
         };
 
         WriteCoordination NewWrite(EventualPartition by) =>
@@ -91,11 +92,21 @@ internal sealed class EventualCoordinator(
                 return result with
                 {
                     Region = node.Region,
-                    Failure = coordination.IsOutdated ? Behind(partition) : result.Failure,
+                    Failure = coordination.IsOutdated ? Behind(partition) : RepeatIfUnloaded(result.Failure, replica!),
                 };
             found = newer;
         }
     }
+
+    /// <summary>A replica that leaves the memory refuses what waits in it. The next attempt opens it again.</summary>
+    private Failure? RepeatIfUnloaded(Failure? failure, EventualReplica replica) =>
+        failure is { Code: ErrorCode.Unavailable, Outcome: Outcome.NotApplied }
+        && host.FindSlot(replica.Partition)?.Replica != replica
+            ? failure with
+            {
+                Code = ErrorCode.RangeMoved,
+            }
+            : failure;
 
     /// <summary>The caller tries again after this refusal: the catalog may only be changing its leader.</summary>
     private Failure Behind(RangeId partition) =>

@@ -1,6 +1,7 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Hosting;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
@@ -11,32 +12,37 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Eventual;
 
 /// <summary>
-/// The grain of one eventual replica, pinned to its node. Hands every message to the replica, whose flushes run on
+/// One eventual replica, pinned to its node. The replica is in memory while the grain is active. Its flushes run on
 /// other threads.
 /// </summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
 [GrainType(GrainTypes.EventualReplica)]
 [Reentrant]
+[KeepAlive]
 [Immovable]
 internal sealed class EventualReplicaGrain(
-    NodeOptions node,
+    RoleActivations activations,
     EventualAnswers answers,
     EventualCoordinator coordinator,
     EventualHost host,
     AntiEntropy antiEntropy
-) : Grain, IEventualReplicaGrain
+) : Grain, IEventualReplicaGrain, IRoleGrain
 {
+    private RoleActivation _activation = null!;
     private RangeId _partition;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        var key = ReplicaKey.Parse(this.GetPrimaryKeyString());
-        _partition = key.Range;
-        return key.Node == node.Name
-            ? Task.CompletedTask
-            : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
+        _partition = ReplicaKey.Of(GrainContext).Range;
+        _activation = activations.AddPinned(GrainContext, RangeRole.EventualReplica);
+        return Task.CompletedTask;
     }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
+        _activation.OnDeactivateAsync(reason, cancellationToken);
+
+    public Task ActivateAsync() => Task.CompletedTask;
 
     public Task<EventualWriteResult> CoordinateAsync(CoordinateWrite request) =>
         coordinator.WriteAsync(_partition, request);

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
@@ -29,6 +30,7 @@ internal sealed class EventualStore(
     CatalogCache meta,
     MetaRequests requests,
     LiveNodes live,
+    RequestProfiler profiler,
     HybridLogicalClock clock,
     TimeProvider time
 ) : IEventualStore
@@ -167,6 +169,9 @@ internal sealed class EventualStore(
         }
     }
 
+    private RequestProfiler.Timing BeginHere() =>
+        profiler.Begin(RangeRole.EventualReplica, nameof(IEventualReplicaGrain.CoordinateAsync));
+
     private async Task<EventualWriteResult> WriteAsync(
         EventualPartition partition,
         EventualWrite write,
@@ -206,7 +211,7 @@ internal sealed class EventualStore(
             {
                 var running =
                     replica.Node == node.Name
-                        ? coordinator.WriteAsync(partition.Range.Id, request)
+                        ? BeginHere().EndAfterAsync(coordinator.WriteAsync(partition.Range.Id, request))
                         : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
                 return await running.WaitAsync(budget.Left, time, cancellationToken);
             }
@@ -253,7 +258,7 @@ internal sealed class EventualStore(
             {
                 var running =
                     replica.Node == node.Name
-                        ? coordinator.ReadAsync(partition.Range.Id, request)
+                        ? BeginHere().EndAfterAsync(coordinator.ReadAsync(partition.Range.Id, request))
                         : transport.On(partition.Range.Id, replica.Node).CoordinateAsync(request);
                 last = await running.WaitAsync(attemptBudget.Left, time, cancellationToken);
             }

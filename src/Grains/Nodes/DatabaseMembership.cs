@@ -43,7 +43,7 @@ internal sealed class DatabaseMembership(
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(10);
 
     /// <summary>Every start waits a little, for reasons that read like errors. Only a longer wait is logged.</summary>
-    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource _firstReady = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _notReady = "the node is starting";

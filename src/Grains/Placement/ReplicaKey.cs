@@ -22,5 +22,7 @@ internal readonly record struct ReplicaKey(RangeId Range, string Node)
             : throw new FormatException($"'{key}' is not RANGE{Separator}NODE");
     }
 
+    public static ReplicaKey Of(IGrainContext context) => Parse(context.GrainId.Key.ToString()!);
+
     public override string ToString() => $"{Range}{Separator}{Node}";
 }

@@ -13,7 +13,7 @@ namespace GrainDb.Grains.Ranges;
 
 /// <summary>
 /// The address of a range, for Orleans clients and operators' commands. It forwards each call once, to the node that
-/// leads. It owns nothing, so it may be activated anywhere, and twice.
+/// leads. It owns nothing, so it may be activated anywhere, and twice. It ends with its range, or when it is idle.
 /// </summary>
 [RingPlacement]
 [GrainType(GrainTypes.Range)]
@@ -21,6 +21,7 @@ namespace GrainDb.Grains.Ranges;
 [Immovable]
 internal sealed class KeyRangeGrain(
     IGrainContext context,
+    RoleActivations activations,
     LeaderRoutes routes,
     Elections elections,
     LiveNodes live,
@@ -31,6 +32,12 @@ internal sealed class KeyRangeGrain(
     public IGrainContext GrainContext => context;
 
     private RangeId Range => new(context.GrainId.GetIntegerKey());
+
+    public Task OnActivateAsync(CancellationToken token)
+    {
+        activations.Add(context, RangeRole.Address, Range);
+        return Task.CompletedTask;
+    }
 
     public async Task TransferLeaderAsync(string target)
     {
@@ -59,7 +66,8 @@ internal sealed class KeyRangeGrain(
 
     protected override async ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
-        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask,
+        string method = ""
     )
     {
         try

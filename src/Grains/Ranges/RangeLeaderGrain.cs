@@ -15,7 +15,7 @@ using Orleans.Placement;
 
 namespace GrainDb.Grains.Ranges;
 
-/// <summary>A node's leader of a range, pinned to the node.</summary>
+/// <summary>A node's leader of a range, pinned to the node. The leadership lasts while the grain is active.</summary>
 [RingPlacement]
 [GrainDirectory(GrainDirectoryName = PinnedGrainDirectory.Name)]
 [GrainType(GrainTypes.Leader)]
@@ -25,6 +25,7 @@ namespace GrainDb.Grains.Ranges;
 internal sealed class RangeLeaderGrain(
     IGrainContext context,
     NodeOptions node,
+    RoleActivations activations,
     ILeaderHost leaders,
     ReplicaHost host,
     LeaderCampaign campaign,
@@ -33,19 +34,29 @@ internal sealed class RangeLeaderGrain(
     GarbageCollection garbage,
     ControlOptions options,
     TimeProvider time
-) : LeaderEndpoint(KeyOf(context).Range, node.Name, leaders, campaign, options, time), IGrainBase, IRangeLeaderGrain
+)
+    : LeaderEndpoint(ReplicaKey.Of(context).Range, node.Name, leaders, campaign, options, time),
+        IGrainBase,
+        IRangeLeaderGrain,
+        IRoleGrain
 {
     public IGrainContext GrainContext => context;
 
+    /// <summary>Null until the grain is active.</summary>
+    public RoleActivation? Activation { get; private set; }
+
     public Task OnActivateAsync(CancellationToken token)
     {
-        var key = KeyOf(context);
-        return key.Node == node.Name
-            ? Task.CompletedTask
-            : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
+        Activation = activations.AddPinned(context, RangeRole.Leader);
+        return Task.CompletedTask;
     }
 
-    public Task<bool> StandAsync() => CampaignAsync(OrleansNodes.TakeReason());
+    public Task OnDeactivateAsync(DeactivationReason reason, CancellationToken token) =>
+        Activation!.OnDeactivateAsync(reason, token);
+
+    public Task ActivateAsync() => Task.CompletedTask;
+
+    public Task<bool> StandAsync() => Activation!.KeepDuringAsync(() => CampaignAsync(OrleansNodes.TakeReason()));
 
     public async Task HandOverAsync(string heir)
     {
@@ -62,10 +73,16 @@ internal sealed class RangeLeaderGrain(
             );
     }
 
-    public async Task<RangeDescriptor> SplitAsync(byte[]? key) =>
-        await splits.SplitAsync(await RequireLeaderAsync(), key, CancellationToken.None);
+    public Task<RangeDescriptor> SplitAsync(byte[]? key) =>
+        Activation!.KeepDuringAsync(async () =>
+            await splits.SplitAsync(await RequireLeaderAsync(), key, CancellationToken.None)
+        );
 
-    public async Task<Lsn> CheckpointAsync()
+    public Task<Lsn> CheckpointAsync() => Activation!.KeepDuringAsync(WriteCheckpointAsync);
+
+    public Task<Timestamp> CollectGarbageAsync() => Activation!.KeepDuringAsync(EraseGarbageAsync);
+
+    private async Task<Lsn> WriteCheckpointAsync()
     {
         await RequireLeaderAsync();
         return (host.FindSlot(Range)?.Checkpoints is { } checkpoints ? await checkpoints.NowAsync() : null)
@@ -77,11 +94,9 @@ internal sealed class RangeLeaderGrain(
             );
     }
 
-    public async Task<Timestamp> CollectGarbageAsync() =>
+    private async Task<Timestamp> EraseGarbageAsync() =>
         await garbage.EraseAsync(
             await RequireLeaderAsync(),
             host.FindSlot(Range)?.Checkpoints ?? throw new GrainDbException(NoLeaderFailure())
         );
-
-    private static ReplicaKey KeyOf(IGrainContext context) => ReplicaKey.Parse(context.GrainId.Key.ToString()!);
 }

@@ -1,6 +1,6 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Replication;
-using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
@@ -12,7 +12,7 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Ranges;
 
 /// <summary>
-/// Receives the messages for one replica, and is pinned to its node. It hands them to the node's
+/// One replica, pinned to its node. Its versions and its log are open while the grain is active. Messages go to the
 /// <see cref="ReplicaAcceptor"/>, whose disk work runs in the turn (measured: a hop to another thread costs more than
 /// the flush).
 /// </summary>
@@ -22,18 +22,25 @@ namespace GrainDb.Grains.Ranges;
 [Reentrant]
 [KeepAlive]
 [Immovable]
-internal sealed class ReplicaGrain(NodeOptions node, AcceptorCalls calls, ReplicaReads reads) : Grain, IReplicaGrain
+internal sealed class ReplicaGrain(RoleActivations activations, AcceptorCalls calls, ReplicaReads reads)
+    : Grain,
+        IReplicaGrain,
+        IRoleGrain
 {
+    private RoleActivation _activation = null!;
     private RangeId _range;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        var key = ReplicaKey.Parse(this.GetPrimaryKeyString());
-        _range = key.Range;
-        return key.Node == node.Name
-            ? Task.CompletedTask
-            : throw new PlacementUnavailableException($"this is node {node.Name}, not {key.Node}");
+        _range = ReplicaKey.Of(GrainContext).Range;
+        _activation = activations.AddPinned(GrainContext, RangeRole.Replica);
+        return Task.CompletedTask;
     }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
+        _activation.OnDeactivateAsync(reason, cancellationToken);
+
+    public Task ActivateAsync() => Task.CompletedTask;
 
     public Task<AppendAnswer> AppendAsync(AppendRequest request) => calls.AppendAsync(_range, request).AsTask();
 

@@ -61,9 +61,9 @@ export class Cluster {
     }
 
     /** Three nodes of one region, which find each other through a directory. */
-    async start() {
+    async start(weights = []) {
         await this.#prepare();
-        await Promise.all(FIRST_NODES.map(name => this.startNode(name)));
+        await Promise.all(FIRST_NODES.map((name, place) => this.startNode(name, { weight: weights[place] })));
         const keyFile = () => FIRST_NODES.map(name => join(this.#data, name, 'admin.key')).find(existsSync);
         await until(keyFile);
         this.admin = readFileSync(keyFile(), 'utf8').trim();
@@ -102,12 +102,14 @@ export class Cluster {
         });
     }
 
-    startNode(name, { requiresKeys = true } = {}) {
+    startNode(name, { requiresKeys = true, weight = 1 } = {}) {
         return this.#launch(name, [
             '--membership',
             `file:${this.#data}/cluster`,
             '--bootstrap',
             FIRST_NODES.join(),
+            '--weight',
+            weight,
             ...(requiresKeys ? ['--auth', 'keys'] : []),
         ]);
     }

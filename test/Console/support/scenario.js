@@ -17,6 +17,12 @@ export async function start() {
     browser = await launch();
 }
 
+export async function startWeighted() {
+    cluster = new Cluster();
+    await cluster.start([1, 2, 0.5]);
+    browser = await launch();
+}
+
 export async function startRegions() {
     cluster = new Cluster();
     await cluster.startRegions(['eu', 'us', 'ap']);

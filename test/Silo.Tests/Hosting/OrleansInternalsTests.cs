@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Reflection;
+using GrainDb.Engine.Control;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
@@ -87,6 +88,14 @@ public sealed class OrleansInternalsTests : IAsyncDisposable
         Assert.All([files, typeof(TypeResolver), typeof(TypeConverter)], type =>
             Assert.Same(one.Services.GetRequiredService(type), other.Services.GetRequiredService(type))
         );
+    }
+
+    [Fact]
+    public async Task The_dashboard_s_profiler_is_found()
+    {
+        var node = await StartHalfwayAsync(silo => silo.Configure<GrainProfilerOptions>(all => all.TraceAlways = true));
+
+        Assert.True(node.Services.GetRequiredService<RequestProfiler>().IsOn);
     }
 
     [Fact]

@@ -68,6 +68,7 @@ internal static class Commands
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
           --on-disk          in every run nodes flush to tiny sorted runs; --in-memory: in none. Variants: RunFaults
           --volumes          in every run data directories go away and come back; no scenario. Variants: JournalFaults
+          --deactivations    in every run nodes end leaderships and unload replicas at random; no scenario
           --windows          in every run disks refuse to rename and delete files in use; --no-windows: in none
         """;
 
@@ -142,6 +143,7 @@ internal static class Commands
                 "--regions" => Take(options with { Regions = true }),
                 "--tiny-memory" => Take(options with { TinyMemory = true }),
                 "--volumes" => Take(options with { Volumes = true, Scenario = Scenario.None }),
+                "--deactivations" => Take(options with { Deactivations = true, Scenario = Scenario.None }),
                 "--windows" => Take(options with { Windows = true }),
                 "--no-windows" => Take(options with { Windows = false }),
                 "--on-disk" => Take(options with { OnDisk = true }),

@@ -12,7 +12,8 @@ internal sealed class LeaderCalls(SimulatedCalls calls, string node, RangeId ran
 
     protected override ValueTask<TResult> AskAsync<TRequest, TResult>(
         TRequest request,
-        Func<IKeyRange, TRequest, ValueTask<TResult>> ask
+        Func<IKeyRange, TRequest, ValueTask<TResult>> ask,
+        string method = ""
     ) =>
         new(
             calls.CallAsync(node, new RangeMessage(range, request!), there =>

@@ -69,6 +69,7 @@ internal sealed class NodeProcess
                 CoordinatorsOf = _ => Coordinators,
                 Secrets = () => (ulong)random.NextInt64(),
                 OnTransactionAnswered = static (_, _) => { },
+                Profiler = RequestProfiler.None,
                 Logs = new NodeLog(machine, Process),
                 Taps = new()
                 {
