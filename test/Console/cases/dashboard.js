@@ -15,8 +15,7 @@ const sum = numbers => numbers.reduce((total, number) => total + number, 0);
 async function shownLeaders(tab) {
     const { hosts } = await cluster.call('GET', '/dashboard/DashboardCounters');
     const shown = [];
-    for (const name of Object.keys(cluster.nodes).sort()) {
-        const { siloAddress } = hosts.find(host => host.siloName === name);
+    for (const { siloAddress } of hosts.sort((one, other) => one.siloName.localeCompare(other.siloName))) {
         const cells = await tab.page.locator('tr', { hasText: siloAddress }).locator('td').allTextContents();
         shown.push(Number(cells[1] ?? 0));
     }
@@ -66,7 +65,7 @@ export function dashboardCases() {
         console.log(`${puts} puts, ${await countedCalls('WriteAsync')} counted; leaders: ${[usual, heavy, light]}`);
         assert.ok(heavy > usual && usual > light);
 
-        await cluster.call('DELETE', '/v1/keyspaces/spread');
+        await cluster.call('DELETE', '/v1/keyspaces/spread?confirm=spread');
         await until(async () => sum(await shownLeaders(tab)) <= usual + heavy + light - 14 && (await showsLeaders()));
     });
 }
