@@ -10,4 +10,11 @@ namespace GrainDb.Client;
 /// Gives the next page of the same range, also in another process; null on the last page.
 /// </param>
 /// <param name="ReadTimestamp">The snapshot that all pages show.</param>
-public sealed record Page<T>(IReadOnlyList<Entry<T>> Items, string? Cursor, string ReadTimestamp);
+public sealed record Page<T>(IReadOnlyList<Entry<T>> Items, string? Cursor, string ReadTimestamp)
+{
+    /// <summary>Of a query: the index that it used; null if it scanned.</summary>
+    public string? Index { get; internal init; }
+
+    /// <summary>Of a query: the values or entries of the index that it passed for this page.</summary>
+    public long Examined { get; internal init; }
+}

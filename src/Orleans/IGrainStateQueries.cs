@@ -16,6 +16,7 @@ public interface IGrainStateQueries
     /// <typeparam name="TGrain">The grain's interface; or its class, if several have that interface.</typeparam>
     /// <typeparam name="TState">Type of the state.</typeparam>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
+    /// <exception cref="ArgumentException">The grain declares this state with another type or storage.</exception>
     StateQuery<TState> Query<TGrain, TState>(string stateName)
         where TGrain : IAddressable;
 

@@ -15,4 +15,10 @@ public sealed class StatePage<T>
 
     /// <summary>The snapshot that all pages show.</summary>
     public string ReadTimestamp { get; }
+
+    /// <summary>Of a query: the index that it used; null if it scanned.</summary>
+    public string? Index { get; internal init; }
+
+    /// <summary>Of a query: the values or entries of the index that it passed for this page.</summary>
+    public long Examined { get; internal init; }
 }

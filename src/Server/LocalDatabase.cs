@@ -46,7 +46,7 @@ public sealed class LocalDatabase
             name,
             new("application/json", value => ValueJson.Write(value, type), stored => ValueJson.Read(stored.Span, type))
             {
-                Shape = new SystemJsonShape(type, mayLackAny: false),
+                Shape = SystemJsonShape.Of(type),
             }
         );
     }

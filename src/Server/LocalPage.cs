@@ -20,4 +20,10 @@ public sealed class LocalPage<T>
 
     /// <summary>The snapshot that all pages show.</summary>
     public Timestamp ReadTimestamp { get; }
+
+    /// <summary>Of a query: the index that it used; null if it scanned.</summary>
+    public string? Index { get; internal init; }
+
+    /// <summary>Of a query: the values or entries of the index that it passed for this page.</summary>
+    public long Examined { get; internal init; }
 }

@@ -14,17 +14,26 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
 
     internal LocalQuery(QueryRun<LocalEntry<T>> run) => _run = run;
 
-    /// <summary>Adds a condition. Its variables are read now.</summary>
+    /// <summary>
+    /// Keeps the values for which a condition holds after a read. Its variables are read now. A computed member counts
+    /// as it was last stored, so write <c>o.Due &lt; now</c> in place of <c>o.IsOverdue</c>.
+    /// </summary>
     /// <exception cref="NotSupportedException">The database cannot evaluate it. The message names the part.</exception>
     public LocalQuery<T> Where(Expression<Func<T, bool>> condition) => new(_run.Where(condition));
 
-    /// <summary>Orders by a member, and then by the key. This needs an index whose last field is that member.</summary>
+    /// <summary>Orders by a member, and then by the key. More than 100 000 keys need an index.</summary>
     public LocalQuery<T> OrderBy<TMember>(Expression<Func<T, TMember>> member) =>
         new(_run.OrderBy(member, isDescending: false));
 
     /// <summary>The reverse of <see cref="OrderBy"/>.</summary>
     public LocalQuery<T> OrderByDescending<TMember>(Expression<Func<T, TMember>> member) =>
         new(_run.OrderBy(member, isDescending: true));
+
+    /// <summary>Orders the ties of the order so far by a further member.</summary>
+    public LocalQuery<T> ThenBy<TMember>(Expression<Func<T, TMember>> member) => new(_run.ThenBy(member, isDescending: false));
+
+    /// <summary>The reverse of <see cref="ThenBy"/>.</summary>
+    public LocalQuery<T> ThenByDescending<TMember>(Expression<Func<T, TMember>> member) => new(_run.ThenBy(member, isDescending: true));
 
     /// <summary>Reads a page. Only the last one has fewer matches than the limit, and it can be empty.</summary>
     /// <param name="limit">1 to 10 000.</param>
@@ -37,11 +46,21 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
     )
     {
         var page = await _run.PageAsync(limit, cursor, cancellationToken);
-        return new(page.Items, page.Cursor, new(Convert.ToUInt64(page.ReadTimestamp, 16)));
+        return new(page.Items, page.Cursor, new(Convert.ToUInt64(page.ReadTimestamp, 16))) { Index = page.Index, Examined = page.Examined };
     }
 
     /// <summary>Counts the matches in the database, without fetching them.</summary>
     public Task<long> CountAsync(CancellationToken cancellationToken = default) => _run.CountAsync(cancellationToken);
+
+    /// <summary>Adds a number of all matches in the database. Null adds nothing.</summary>
+    /// <exception cref="OverflowException">The sum is too large for a decimal.</exception>
+    public Task<decimal> SumAsync<TNumber>(Expression<Func<T, TNumber>> number, CancellationToken cancellationToken = default) => _run.SumAsync(number, cancellationToken);
+
+    /// <summary>Counts the matches with each value of a member. Null is a key too, if the type allows it.</summary>
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(Expression<Func<T, TKey>> key, CancellationToken cancellationToken = default) => _run.CountByAsync<TKey>(key, cancellationToken);
+
+    /// <summary>Gives <see cref="SumAsync"/> for each group of <see cref="CountByAsync"/>.</summary>
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey, TNumber>(Expression<Func<T, TKey>> key, Expression<Func<T, TNumber>> number, CancellationToken cancellationToken = default) => _run.SumByAsync<TKey>(key, number, cancellationToken);
 
     /// <summary>Reads the first match; null if there is none.</summary>
     public Task<LocalEntry<T>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) =>

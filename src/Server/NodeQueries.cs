@@ -20,16 +20,16 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
     )
     {
         var query = QueryBinder.BindQuery(keyspace, body, caller: null, node.Time);
-        var (page, next, _) = await node.RunAsync<QueryResult>(
+        var result = await node.RunAsync<QueryResult>(
             () => new(QueryApi.ReadAsync(queries, query, node.Timeout, cancellationToken)),
             cancellationToken
         );
+        var (page, next, index) = result;
         return new(
             [.. page.Items.Select(convert)],
             page.Figures.Matched,
             QueryCursor.Format(next, query),
-            page.ReadTimestamp.ToString()
-        );
+            page.ReadTimestamp.ToString()) { Index = index, Examined = page.Figures.Examined, Groups = [.. result.Groups.Select(each => new FoundGroup(each.Value, each.Totals.Count, each.Totals.Sum, each.Totals.Skipped))] };
     }
 
     public async Task BuildIndexAsync(string keyspace, string name, byte[] body, CancellationToken cancellationToken)

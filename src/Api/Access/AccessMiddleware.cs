@@ -78,6 +78,8 @@ internal sealed class AccessMiddleware(RequestDelegate next, Callers callers, Ap
     {
         if (permission is null)
             return Failure.NotApplied(ErrorCode.Forbidden, "This route has no role, so no API key can use it.");
+        if (permission.AllowsRepetition)
+            return caller.TakeFromRate();
         if (caller.Key.Role < permission.Role)
             return Failure.NotApplied(
                 ErrorCode.Forbidden,

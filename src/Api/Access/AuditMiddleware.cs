@@ -21,7 +21,8 @@ internal sealed class AuditMiddleware(RequestDelegate next, IAuditLog log)
     public Task InvokeAsync(HttpContext context) =>
         !RoutePermissions.IsRead(context.Request.Method)
         && context.GetEndpoint() is { } route
-        && route.Metadata.GetMetadata<Permission>() is { Role: >= Role.Operator }
+        && route.Metadata.GetMetadata<Permission>() is { Role: >= Role.Operator } permission
+        && permission.Admits(Caller.Of(context)!.Key)
             ? RecordAsync(
                 context,
                 route.Metadata.GetMetadata<IEndpointNameMetadata>()?.EndpointName ?? context.Request.Method

@@ -52,5 +52,13 @@ internal sealed record Permission(Role Role)
     /// <summary>Whether the route needs no key at all.</summary>
     public bool IsOpen { get; init; }
 
+    /// <summary>
+    /// Whether keys that it does not admit reach the handler too, to repeat what is done already. The handler must ask
+    /// <see cref="Admits"/>, and change nothing for them.
+    /// </summary>
+    public bool AllowsRepetition { get; init; }
+
+    public bool Admits(ApiKey key) => key.Role >= Role && (key.Scopes is null || AdmitsScopes);
+
     public static string NameOf(Role role) => role.ToString().ToLowerInvariant();
 }

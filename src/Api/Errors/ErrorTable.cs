@@ -468,7 +468,7 @@ internal static class ErrorTable
             "index_needed",
             400,
             "The order needs an index",
-            "Only an index gives a query its order. The detail has a definition that fits."
+            "Without one, a query orders up to 100 000 keys. The detail has a definition that fits, if one can."
         ),
         NotApplied(
             ErrorCode.IndexNotReady,

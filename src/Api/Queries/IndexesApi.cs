@@ -3,10 +3,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using GrainDb.Api.Access;
+using GrainDb.Api.Errors;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
 using GrainDb.Api.Requests;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -19,6 +21,8 @@ internal sealed class IndexesApi(IIndexes indexes)
 {
     private const string NameText = "Name of the index, with the rules of a keyspace's name.";
     private const string Repeatable = "you can repeat the request without it.";
+
+    private static readonly Permission Creator = Permission.Operator with { AllowsRepetition = true };
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -44,9 +48,11 @@ internal sealed class IndexesApi(IIndexes indexes)
             .WithErrors(ErrorCode.IndexNotFound);
         group
             .MapPut("/indexes/{index}", PutAsync)
-            .WithName("createIndex")
+            .Needs(Creator)
+.WithName("createIndex")
             .WithSummary("Create an index")
-            .WithDescription("It is built in the background. It changes the speed of queries, never their answers.")
+            .WithDescription("It is built in the background. It changes the speed of queries, never their answers. "
+ + "Every API key that sees an index can repeat its definition.")
             .WithPath("index", NameText)
             .WithJsonBody(typeof(IndexBody), required: true)
             .WithAnswer(StatusCodes.Status201Created, "It is being built.", typeof(IndexView))
@@ -114,14 +120,44 @@ internal sealed class IndexesApi(IIndexes indexes)
         await WriteAsync(context, await FindAsync(indexes, name, index, Caller.Of(context), deadline));
     }
 
+    private static async Task<IndexDefinition> BindAsync(string index, HttpContext context)
+    {
+        IdempotencyKey.Refuse(context.Request.Headers, Repeatable);
+        return QueryBinder.BindIndex(index, await JsonBody.ReadBytesAsync(context, QueryLimits.MaxDefinitionBytes));
+    }
+
+    /// <summary>An application declares its indexes at each start, and should not need an operator's key.</summary>
+    private async Task<IndexStatus> RepeatAsync(string name, string index, Caller caller, HttpContext context)
+    {
+        try
+        {
+            using var deadline = Begin(name, context);
+            var requested = await BindAsync(index, context);
+            var existing = await FindAsync(indexes, name, index, caller, deadline);
+            if (indexes.Repeats(requested, existing.Definition))
+                return existing;
+        }
+        catch (GrainDbException refusal) when (ErrorTable.Of(refusal.Failure.Code).Status < StatusCodes.Status500InternalServerError)
+        {
+            // Whatever is wrong with it, it repeats nothing.
+        }
+
+        throw BadInput.Of(
+            ErrorCode.Forbidden,
+            "A new index needs an API key with the role operator. This key can only repeat a definition that it sees."
+        );
+    }
+
     private async Task PutAsync(string name, string index, HttpContext context)
     {
+        if (Caller.Of(context) is { } caller && !Creator.Admits(caller.Key))
+        {
+            await WriteAsync(context, await RepeatAsync(name, index, caller, context));
+            return;
+        }
+
         using var deadline = Begin(name, context);
-        IdempotencyKey.Refuse(context.Request.Headers, Repeatable);
-        var definition = QueryBinder.BindIndex(
-            index,
-            await JsonBody.ReadBytesAsync(context, QueryLimits.MaxDefinitionBytes)
-        );
+        var definition = await BindAsync(index, context);
         if (await indexes.CreateAsync(name, definition, deadline.Token) is not { } created)
         {
             await WriteAsync(context, await FindAsync(indexes, name, index, Caller.Of(context), deadline));

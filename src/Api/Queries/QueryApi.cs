@@ -1,3 +1,4 @@
+using System.Text.Json;
 using GrainDb.Api.Access;
 using GrainDb.Api.Keys;
 using GrainDb.Api.OpenApi;
@@ -59,6 +60,32 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
         }
     }
 
+    private static void WriteTotals(Utf8JsonWriter json, QueryRequest query, QueryResult result)
+    {
+        json.WriteNumber("count"u8, result.Page.Figures.Matched);
+        if (query is { Sum: not null, GroupBy: null })
+            json.WriteNumber("sum"u8, result.Groups.Sum(group => group.Totals.Sum));
+        if (query.Sum is not null)
+            json.WriteNumber("skipped"u8, result.Groups.Sum(group => group.Totals.Skipped));
+        if (query.GroupBy is null)
+            return;
+        json.WriteStartArray("groups"u8);
+        foreach (var (value, totals) in result.Groups)
+        {
+            json.WriteStartObject();
+            json.WritePropertyName("value"u8);
+            json.WriteRawValue(value);
+            json.WriteNumber("count"u8, totals.Count);
+            if (query.Sum is not null)
+                json.WriteNumber("sum"u8, totals.Sum);
+            if (totals.Skipped > 0)
+                json.WriteNumber("skipped"u8, totals.Skipped);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
     private async ValueTask<Failure?> AnswerAsync(HttpContext context)
     {
         var keyspace = KeyAddress.CheckKeyspace((string)context.Request.RouteValues["keyspace"]!);
@@ -68,7 +95,8 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
         var body = await JsonBody.ReadOptionalBytesAsync(context, QueryLimits.MaxQueryBytes);
         var query = QueryBinder.BindQuery(keyspace, body, caller, time) with { Consistency = request.Consistency };
 
-        var (page, next, index) = await ReadAsync(queries, query, request.Timeout, context.RequestAborted);
+        var result = await ReadAsync(queries, query, request.Timeout, context.RequestAborted);
+        var (page, next, index) = result;
 
         KeyHeaders.SetRead(
             context.Response.Headers,
@@ -81,7 +109,7 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
         await using var writer = new PacedJsonWriter(context);
         writer.Json.WriteStartObject();
         if (query.CountOnly)
-            writer.Json.WriteNumber("count"u8, page.Figures.Matched);
+            WriteTotals(writer.Json, query, result);
         else
             await ScanAnswers.WriteItemsAsync(writer, page, query.KeysOnly, exact);
         JsonValues.WriteTimestamp(writer.Json, "readTimestamp"u8, page.ReadTimestamp);
@@ -90,6 +118,8 @@ internal sealed class QueryApi(IQueries queries, TimeProvider time)
         if (index is not null)
             writer.Json.WriteString("index"u8, index);
         writer.Json.WriteNumber("examined"u8, page.Figures.Examined);
+        if (page.Figures.PassedOver > 0)
+            writer.Json.WriteNumber("passedOver"u8, page.Figures.PassedOver);
         writer.Json.WriteEndObject();
         await writer.FlushAsync();
         return null;

@@ -24,9 +24,11 @@ internal static class QueryBinder
             Suffix = ReadKeyPart("suffix", body.Suffix, base64: null),
             Where = BytesOf(body.Where),
             OrderBy = BytesOf(body.OrderBy),
+            GroupBy = BytesOf(body.GroupBy),
+            Sum = BytesOf(body.Sum),
             Limit = body.Limit ?? KeyLimits.DefaultScanLimit,
             KeysOnly = body.KeysOnly == true,
-            CountOnly = body.Count == true,
+            CountOnly = body.Count == true || (body.GroupBy ?? body.Sum) is not null,
             AsOf = AsOf.Parse(body.AsOf, time),
             MayUse = index => IsWithinScopes(caller, keyspace, index),
         };

@@ -21,8 +21,15 @@ public sealed record QueryBody
     [Description("At most 64 conditions in 16 levels."), Shapes(typeof(QueryCondition))]
     public JsonElement? Where { get; init; }
 
-    [Description("Needs an index. Without it no order is promised."), Shapes(typeof(QueryOrder))]
+    [Description("Up to 8 fields. More than 100000 keys need an index. Without it no order is promised.")]
+    [Shapes(typeof(QueryOrder), typeof(QueryOrder[]))]
     public JsonElement? OrderBy { get; init; }
+
+    [Description("Answer groups in place of items: one for each value of this field."), Shapes(typeof(QueryField))]
+    public JsonElement? GroupBy { get; init; }
+
+    [Description("Answer the sum of this field in place of items, or that of each group."), Shapes(typeof(QueryField))]
+    public JsonElement? Sum { get; init; }
 
     [Description("Most rows of a page, 1 to 10000; 100 by default.")]
     public int? Limit { get; init; }
@@ -33,7 +40,7 @@ public sealed record QueryBody
     [Description("Answer count in place of items.")]
     public bool? Count { get; init; }
 
-    [Description("The cursor of the previous page. The rest of the query must be the same, except for limit.")]
+    [Description("The cursor of the previous page. The query must be the same, except for limit and bounds.")]
     public string? Cursor { get; init; }
 
     [Description("Read the past, without an index: a timestamp (16 hex digits) or an RFC 3339 time.")]

@@ -14,8 +14,8 @@ namespace GrainDb.Api.Queries;
 /// A <see cref="QueryPosition"/> as <see cref="OpaqueText"/> of these fields, big-endian:
 /// <code>
 /// offset  bytes  field
-///      0      1  kind, 0x51
-///      1      8  hash of the query without its limit
+///      0      1  kind: 0x51, plus 2 unless the query is of release 0.4.0, plus 4 if its pages sort
+///      1      8  hash of the query without its limit; after 0.4.0 also without its bounds and defaults
 ///      9      8  read timestamp
 ///     17      8  snapshot of the entries; zero for a scan
 ///     25     16  id of the index; zero for a scan
@@ -24,7 +24,9 @@ namespace GrainDb.Api.Queries;
 /// </summary>
 internal static class QueryCursor
 {
-    private const byte Kind = 0x51;
+    private const byte Kind = 0x51,
+        After040 = 2,
+        Sorted = 4;
     private const int HeaderLength = 41;
     private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
 
@@ -34,8 +36,8 @@ internal static class QueryCursor
         if (position is null)
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
-        header[0] = Kind;
-        Hash(query).CopyTo(header[1..]);
+        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0));
+        Hash(query, position.IsOf040).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
         position.Index.ToByteArray(bigEndian: true).CopyTo(header[25..]);
@@ -44,26 +46,27 @@ internal static class QueryCursor
 
     public static QueryPosition Parse(string text, QueryRequest query)
     {
-        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || body[0] != Kind)
+        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || (body[0] & ~(After040 | Sorted)) != Kind)
             throw ScanCursor.Malformed();
-        if (!body[1..9].SequenceEqual(Hash(query)))
+        var isOf040 = (body[0] & After040) == 0;
+        if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
             throw BadInput.Request("$.cursor belongs to another query. Repeat all of the first page's but limit.");
         return new(
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             body[HeaderLength..].ToArray(),
             new(body[25..HeaderLength], bigEndian: true),
-            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))
-        );
+            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))) { IsOf040 = isOf040, IsSorted = (body[0] & Sorted) != 0 };
     }
 
-    private static byte[] Hash(QueryRequest query)
+    private static byte[] Hash(QueryRequest query, bool isOf040)
     {
         var text = new StringBuilder($"{query.Keyspace} {query.KeysOnly} {query.CountOnly} {query.AsOf} ");
         text.AppendJoin(' ', Convert.ToHexString(query.Prefix), Convert.ToHexString(query.Suffix));
-        foreach (var json in (byte[]?[])[query.Where, query.OrderBy])
+        byte[]?[] parts = [query.Where, query.OrderBy, query.GroupBy, query.Sum];
+        foreach (var json in parts.Take((query.GroupBy ?? query.Sum) is null ? 2 : parts.Length))
         {
             using var document = json is null ? null : JsonDocument.Parse(json);
-            Append(text, document?.RootElement ?? default);
+            Append(text, document?.RootElement ?? default, isOf040);
         }
 
         return SHA256.HashData(Encoding.UTF8.GetBytes(text.ToString()))[..8];
@@ -72,23 +75,26 @@ internal static class QueryCursor
     /// <summary>
     /// Leaves out white space and the order of members, which a client may write differently each time.
     /// </summary>
-    private static void Append(StringBuilder text, JsonElement json)
+    private static void Append(StringBuilder text, JsonElement json, bool isOf040)
     {
         text.Append('(');
         if (json.ValueKind == JsonValueKind.Object)
         {
             foreach (var member in json.EnumerateObject().OrderBy(NameOf, StringComparer.Ordinal))
-                Append(text.Append(NameOf(member)), member.Value);
+                Append(text.Append(NameOf(member)), isOf040 || !MayMove(NameOf(member)) ? member.Value : default, isOf040);
         }
         else if (json.ValueKind == JsonValueKind.Array)
         {
             foreach (var element in json.EnumerateArray())
-                Append(text, element);
+                Append(text, element, isOf040);
         }
         else if (json.ValueKind != JsonValueKind.Undefined)
             text.Append(json.GetRawText());
         text.Append(')');
     }
+
+    /// <summary>These can come from a clock, as in "the last seven days".</summary>
+    private static bool MayMove(string member) => member is "lt" or "lte" or "gt" or "gte" or "defaults";
 
     private static string NameOf(JsonProperty member) =>
         Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8PropertyName(member));

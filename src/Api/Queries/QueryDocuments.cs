@@ -10,19 +10,35 @@ namespace GrainDb.Api.Queries;
 /// <summary>A place in the values.</summary>
 [OmitsNulls]
 public sealed record QueryField(
-    [property: Description("$, then up to 16 of .name and [n], and at most one [*].")] string Path,
-    [property: Description("time reads RFC 3339 as an instant."), ClosedSet("time")] string? As,
+    [property: Description("$, then up to 16 of .name, [\"any name\"] and [n], and at most one [*].")] string Path,
+    [property: Description("How the value is read."), ClosedSet(QueryField.Readings)] string? As,
     [property: Description("A scalar that stands for a missing value; null by default.")] JsonElement? Default
+)
+{
+    internal const string Readings = "time caseless lowercase trimmed count";
+
+    public QueryRead? Read { get; init; }
+}
+
+/// <summary>Finds the value as a deserializer does. A member of null is null, whatever its default.</summary>
+[OmitsNulls]
+public sealed record QueryRead(
+    [property: Description("The names behind dots ignore case.")] bool? IgnoreCase,
+    [property: Description("A $ref stands for the object with that $id.")] bool? Refs,
+    [property: Description("For each step but [*]: the value if its owner lacks it.")] IReadOnlyList<JsonElement>? Defaults
 );
 
 /// <summary>A field without [*], and a direction. Ties follow the key.</summary>
 [OmitsNulls]
 public sealed record QueryOrder(
     string Path,
-    [property: ClosedSet("time")] string? As,
+    [property: ClosedSet(QueryField.Readings)] string? As,
     JsonElement? Default,
     bool? Descending
-);
+)
+{
+    public QueryRead? Read { get; init; }
+}
 
 /// <summary>Exactly one of and, or and not; or a field with operators, which must all hold.</summary>
 [OmitsNulls]
@@ -31,7 +47,7 @@ public sealed record QueryCondition(
     [property: Shapes(typeof(QueryCondition[]))] JsonElement? Or,
     [property: Shapes(typeof(QueryCondition))] JsonElement? Not,
     string? Path,
-    [property: ClosedSet("time")] string? As,
+    [property: ClosedSet($"{QueryField.Readings} pairs")] string? As,
     JsonElement? Default,
     [property: Description("A scalar. Types never convert.")] JsonElement? Eq,
     JsonElement? Ne,
@@ -41,7 +57,17 @@ public sealed record QueryCondition(
     JsonElement? Gt,
     JsonElement? Gte,
     string? StartsWith
-);
+)
+{
+    public string? EndsWith { get; init; }
+
+    public string? Contains { get; init; }
+
+    [Description("In place of operators: holds for one element, which is its $."), Shapes(typeof(QueryCondition))]
+    public JsonElement? Any { get; init; }
+
+    public QueryRead? Read { get; init; }
+}
 
 /// <summary>One page of a query. It can be empty and have a cursor.</summary>
 [OmitsNulls]
@@ -51,5 +77,27 @@ public sealed record QueryPage(
     [property: Description("The snapshot of all pages.")] string ReadTimestamp,
     [property: Description("Send it with the same query for the next page; absent on the last page.")] string? Cursor,
     [property: Description("The index that it used; absent if it scanned.")] string? Index,
-    [property: Description("The values that this page read.")] long Examined
+    [property: Description("The values, or the entries of the index, that this page passed.")] long Examined
+)
+{
+    [Description("With groupBy: up to 1000. Add those of all pages that have the same value.")]
+    public IReadOnlyList<QueryPageGroup>? Groups { get; init; }
+
+    [Description("With sum, and without groupBy. Add the pages.")]
+    public decimal? Sum { get; init; }
+
+    [Description("With sum: the matches without a number that a decimal can hold.")]
+    public long? Skipped { get; init; }
+
+    [Description("The values that a scan left out because they are not JSON; absent if there are none.")]
+    public long? PassedOver { get; init; }
+}
+
+/// <summary>The matches of a page that have one value.</summary>
+[OmitsNulls]
+public sealed record QueryPageGroup(
+    [property: Description("A scalar, or {} for all arrays and objects.")] JsonElement Value,
+    long Count,
+    decimal? Sum,
+    [property: Description("Absent if all have a number.")] long? Skipped
 );

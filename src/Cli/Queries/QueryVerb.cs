@@ -1,5 +1,7 @@
 using System.CommandLine;
+using System.Text.Json;
 using GrainDb.Cli.Data;
+using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
 using GrainDb.Shared.Queries;
@@ -15,11 +17,13 @@ internal sealed class QueryVerb : KeyspaceVerb
         Description = "A path, one of = != < <= > >= and a JSON value; or a condition as JSON. Can be repeated.",
     };
     private readonly Option<string> _suffix = OptionTypes.Text("--suffix", "TEXT", "Only keys that end with this.");
-    private readonly Option<string> _orderBy = OptionTypes.Text(
-        "--order-by",
-        "FIELD",
-        "A path, or a field as JSON. Needs an index."
-    );
+    private readonly Option<string[]> _orderBy = new("--order-by")
+    {
+        HelpName = "FIELD",
+        Description = "A path, or a field as JSON. Can be repeated. More than 100000 keys need an index.",
+    };
+    private readonly Option<string> _sum = OptionTypes.Text("--sum", "FIELD", "Print only the sum of all matches.");
+    private readonly Option<string> _groupBy = OptionTypes.Text("--group-by", "FIELD", "Print the count, and the sum, for each value of this field.");
     private readonly Option<bool> _descending = OptionTypes.Flag("--descending", "Begin with the highest value.");
     private readonly Option<int?> _limit = OptionTypes.Count("--limit", "At most this many keys. Default: all.");
     private readonly Option<bool> _keysOnly = OptionTypes.Flag("--keys-only", "Print only the keys, one a line.");
@@ -37,34 +41,79 @@ internal sealed class QueryVerb : KeyspaceVerb
         )
     {
         Add(_prefix);
-        foreach (var option in (Option[])[_where, _suffix, _orderBy, _descending, _limit, _keysOnly, _count, _asOf])
+        foreach (var option in (Option[])[_where, _suffix, _orderBy, _descending, _limit, _keysOnly, _count, _sum, _groupBy, _asOf])
             Add(option);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var text = ReadQuery(context);
-        var query = new QueryRun<Row>(text, shape: null, (page, token) =>
-            Keyspace(context).QueryAsync(page.ToBody(), row => RowScan.ToRow(row, text.KeysOnly), isExact: false, token)
-        );
-        if (context.Get(_count))
+        var (text, output, passedOver) = (ReadQuery(context), context.Output, 0L);
+        var query = new QueryRun<Row>(text, shape: null, async (asked, token) =>
         {
-            CountVerb.Print(context.Output, await query.CountAsync(cancellationToken));
-            return ExitCode.Success;
+            // Each page of an order passes the same values.
+            var page = await ReadAsync(asked, token);
+            passedOver = page.PassedOver + (asked.Order is [] || asked.CountOnly ? passedOver : 0);
+            return page;
+        });
+        if (!await PrintAsync(context, query, text, cancellationToken) && !output.IsJson)
+        {
+            var first = await ReadAsync(new(text.Prefix, text.Suffix) { AsOf = text.AsOf, Limit = 1 }, cancellationToken);
+            output.Note(first is { Items: [], Cursor: not null } ? "No match." : QueryNotes.OfNoMatch(first.Items is [var row] ? row : null, text.Where));
         }
 
+        if (passedOver > 0)
+            output.Note(QueryNotes.OfPassedOver(passedOver));
+        return ExitCode.Success;
+
+        Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
+            Keyspace(context).QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
+    }
+
+    private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)
+    {
+        var columns = text.Sum is null ? 2 : 3;
+        using var table = output.Table(((string[])["VALUE", "COUNT", "SUM"])[..columns]);
+        foreach (var (json, count, sum, skipped) in groups.Take(text.Limit ?? int.MaxValue))
+        {
+            var value = JsonElement.Parse(json);
+            if (text.GroupBy is null)
+                output.Result(new { count, sum, skipped }, $"{sum}");
+            else if (output.IsJson)
+                output.Json(text.Sum is null ? new { value, count } : (object)new { value, count, sum, skipped });
+            else
+                table.Add(((string[])[json, $"{count}", $"{sum}"])[..columns]);
+        }
+    }
+
+    /// <returns>Whether there was a match.</returns>
+    private async Task<bool> PrintAsync(VerbContext context, QueryRun<Row> query, QueryText text, CancellationToken cancellationToken)
+    {
         try
         {
+            if ((text.GroupBy ?? text.Sum) is not null)
+            {
+                var groups = await query.AddPagesAsync(text, cancellationToken);
+                PrintGroups(context.Output, text, groups);
+                if (groups.Sum(group => group.Skipped) is > 0 and var skipped)
+                    context.Output.Note($"The sum skipped {skipped} without a number. For CSV, import has --column-type.");
+                return groups.Any(group => group.Count > 0);
+            }
+
+            if (context.Get(_count))
+            {
+                var count = await query.CountAsync(cancellationToken);
+                CountVerb.Print(context.Output, count);
+                return count > 0;
+            }
+
             var rows = text.Limit is { } limit ? query.Take(limit) : query;
-            if (
-                !await ScanVerb.PrintAsync(context.Output, rows, text.KeysOnly, cancellationToken)
-                && !context.Output.IsJson
-                && !text.KeysOnly
-            )
-                context.Output.Note("No match. A query sees only values with a JSON content type, and \"1\" is not 1.");
-            return ExitCode.Success;
+            return await ScanVerb.PrintAsync(context.Output, rows, text.KeysOnly, cancellationToken);
         }
-        catch (GrainDbException refusal) when (refusal.Code == "index_needed")
+        catch (OverflowException)
+        {
+            throw new VerbException($"The sum is beyond {decimal.MaxValue}. Add fewer keys.", ExitCode.Failed);
+        }
+        catch (GrainDbException refusal) when (refusal.Code == "index_needed" && refusal.Detail.Contains('{', StringComparison.Ordinal))
         {
             var command = CreateIndexVerb.CommandFor(KeyspaceName(context), refusal.Detail);
             throw new VerbException(
@@ -81,10 +130,16 @@ internal sealed class QueryVerb : KeyspaceVerb
             Limit = context.Get(_limit),
             KeysOnly = context.Get(_keysOnly),
             AsOf = context.Get(_asOf),
+            GroupBy = FieldOf(_groupBy),
+            Sum = FieldOf(_sum),
         };
         text = (context.Get(_where) ?? []).Aggregate(text, (all, each) => all.And(QueryArguments.ReadCondition(each)));
-        if (context.Get(_orderBy) is { } order)
-            return text.OrderBy(QueryArguments.ReadField(_orderBy.Name, order), context.Get(_descending));
-        return context.Get(_descending) ? throw new VerbException("--descending needs --order-by.") : text;
+        foreach (var order in context.Get(_orderBy) ?? [])
+            text = text.ThenBy(QueryArguments.ReadField(_orderBy.Name, order), context.Get(_descending));
+        if (text.Order is not [] && (text.GroupBy ?? text.Sum) is not null)
+            throw new VerbException("--order-by cannot be combined with --sum or --group-by.");
+        return context.Get(_descending) && text.Order is [] ? throw new VerbException("--descending needs --order-by.") : text;
+
+        string? FieldOf(Option<string> option) => context.Get(option) is { } given ? QueryArguments.ReadField(option.Name, given).ToJsonString() : null;
     }
 }

@@ -78,7 +78,7 @@ internal sealed class BlobFormat : ValueFormat<Blob>
 /// <summary>Values as JSON.</summary>
 internal sealed class JsonFormat<T>(JsonTypeInfo<T> type) : ValueFormat<T>
 {
-    public override ValueShape Shape => new SystemJsonShape(type, mayLackAny: false);
+    public override ValueShape Shape => SystemJsonShape.Of(type);
 
     public override Blob Write(T value) => new(ValueJson.Write(value, type), "application/json");
 

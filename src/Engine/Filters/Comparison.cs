@@ -3,45 +3,60 @@ using GrainDb.Interfaces.Values;
 namespace GrainDb.Engine.Filters;
 
 /// <summary>A field with tests that must all hold; with <c>[*]</c>, for one element.</summary>
-internal sealed class Comparison(Field compared, FieldTest[] tests) : Condition
+internal sealed class Comparison(Field compared, FieldTest[] tests) : Condition([compared])
 {
     private const int StackBytes = 96;
 
     /// <summary>A value that is cut behind the longest operand compares as the whole value does.</summary>
     private readonly int _length = tests.Max(test => test.LongestKey);
 
+    private readonly bool _searches = Array.Exists(tests, test => test.Kind is TestKind.Contains or TestKind.EndsWith);
+
     public Field Field => compared;
 
     public IReadOnlyList<FieldTest> Tests => tests;
 
-    public override int Cost => 1;
-
     public override IEnumerable<Comparison> Required => [this];
 
-    public override bool Holds(ReadOnlySpan<byte> document)
+    public override bool Holds(Document document, ReadOnlySpan<byte> json)
     {
-        var size = _length + SortKey.Overhead;
-        var rented = size > StackBytes ? BufferPool.Rent(size) : null;
-        var key = rented ?? stackalloc byte[StackBytes];
         var path = compared.Path;
-        var found = path.Find(document);
-        var holds = !path.HasStar && Passes(found, key);
-        for (var at = 0; path.HasStar && !holds && JsonWalk.TryNextElement(found, ref at, out var element); )
-            holds = Passes(path.FindIn(element), key);
-        if (rented is not null)
-            BufferPool.Return(rented);
+        var found = path.Find(document, json);
+        if (!path.HasStar)
+            return Passes(document, found);
+        if (document.TryRecall(this, found.Json, out var known))
+            return !found.Json[known].IsEmpty;
+        var array = path.ListOf(found.Json);
+        var holds = false;
+        for (var at = 0; !holds && JsonWalk.TryNextElement(array, ref at, out var element); )
+            holds = Passes(document, path.FindIn(document, element));
+        document.Remember(this, found.Json, holds ? found.Json : []);
         return holds;
     }
 
-    private bool Passes(ReadOnlySpan<byte> found, Span<byte> key)
+    private bool Passes(Document document, Finding found)
     {
-        key = key[..compared.WriteKey(found, _length, key)];
-        foreach (var test in tests)
-        {
-            if (!test.Holds(key))
-                return false;
-        }
+        if (!document.HasRefs || found.Json.Length <= StackBytes)
+            return Passes(found);
+        if (document.TryRecall(tests, found.Json, out var known))
+            return !found.Json[known].IsEmpty;
+        var passes = Passes(found);
+        document.Remember(tests, found.Json, passes ? found.Json : []);
+        return passes;
+    }
 
-        return true;
+    private bool Passes(Finding found)
+    {
+        var length = Math.Min(compared.WholeLength(found), _searches ? int.MaxValue : _length);
+        var size = length + SortKey.Overhead;
+        var rented = size > StackBytes ? BufferPool.Rent(size) : null;
+        var key = rented ?? stackalloc byte[StackBytes];
+        key = key[..compared.WriteKey(found, length, key)];
+        var passes = true;
+        foreach (var test in tests)
+            passes = passes && test.Holds(key);
+        if (rented is not null)
+            BufferPool.Return(rented);
+        return passes;
     }
 }

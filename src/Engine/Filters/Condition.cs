@@ -3,36 +3,47 @@ using GrainDb.Interfaces.Values;
 namespace GrainDb.Engine.Filters;
 
 /// <summary>The <c>where</c> of a query. Immutable.</summary>
-internal abstract class Condition
+/// <param name="fields">All that it reads. It may walk through a document once for each.</param>
+internal abstract class Condition(Field[] fields)
 {
     public static readonly Condition Always = new Junction(isAnd: true, []);
 
-    /// <summary>How often it may walk through a document.</summary>
-    public abstract int Cost { get; }
+    private readonly bool _followsRefs = Array.Exists(fields, each => each.FollowsRefs);
 
-    /// <summary>The comparisons by which an index can narrow the search, because every match meets them.</summary>
+    public Field[] Fields { get; } = fields;
+
+    /// <summary>The comparisons at the top, which every match meets.</summary>
     public virtual IEnumerable<Comparison> Required => [];
 
     /// <summary>Whether a stored value is JSON, and meets the condition.</summary>
     public bool Matches(string contentType, ReadOnlySpan<byte> value) =>
         StoredJson.IsMediaType(contentType) && Holds(value) && StoredJson.IsDocument(value);
 
-    /// <summary>The result means nothing unless the document is valid.</summary>
-    public abstract bool Holds(ReadOnlySpan<byte> document);
+    /// <summary>The result means nothing unless the value is valid JSON.</summary>
+    public bool Holds(ReadOnlySpan<byte> value)
+    {
+        var document = new Document(value, _followsRefs);
+        return Holds(document, document.Root);
+    }
+
+    /// <summary>The same for the part of a document that <c>$</c> stands for.</summary>
+    public abstract bool Holds(Document document, ReadOnlySpan<byte> json);
 }
 
 /// <summary><c>and</c> or <c>or</c>.</summary>
-internal sealed class Junction(bool isAnd, Condition[] parts) : Condition
+internal sealed class Junction(bool isAnd, Condition[] parts) : Condition([.. parts.SelectMany(part => part.Fields)])
 {
-    public override int Cost => parts.Sum(part => part.Cost);
+    public bool IsAnd => isAnd;
 
-    public override IEnumerable<Comparison> Required => isAnd ? parts.OfType<Comparison>() : [];
+    public Condition[] Parts { get; } = parts;
 
-    public override bool Holds(ReadOnlySpan<byte> document)
+    public override IEnumerable<Comparison> Required => isAnd ? Parts.OfType<Comparison>() : [];
+
+    public override bool Holds(Document document, ReadOnlySpan<byte> json)
     {
-        foreach (var part in parts)
+        foreach (var part in Parts)
         {
-            if (part.Holds(document) != isAnd)
+            if (part.Holds(document, json) != isAnd)
                 return !isAnd;
         }
 
@@ -40,9 +51,40 @@ internal sealed class Junction(bool isAnd, Condition[] parts) : Condition
     }
 }
 
-internal sealed class Negation(Condition inner) : Condition
+internal sealed class Negation(Condition inner) : Condition(inner.Fields)
 {
-    public override int Cost => inner.Cost;
+    public override bool Holds(Document document, ReadOnlySpan<byte> json) => !inner.Holds(document, json);
+}
 
-    public override bool Holds(ReadOnlySpan<byte> document) => !inner.Holds(document);
+/// <summary><c>any</c>: a condition that holds for one element of an array, or for one member of an object.</summary>
+internal sealed class AnyElement(Field list, Condition inner) : Condition([list, .. inner.Fields])
+{
+    public override bool Holds(Document document, ReadOnlySpan<byte> json)
+    {
+        var found = list.Path.Find(document, json).Json;
+        if (document.TryRecall(this, found, out var known))
+            return !found[known].IsEmpty;
+        var holds =
+            list.Reading == Reading.Pairs
+                ? HoldsForMember(document, found)
+                : HoldsForElement(document, list.Path.ListOf(found));
+        document.Remember(this, found, holds ? found : []);
+        return holds;
+    }
+
+    private bool HoldsForElement(Document document, ReadOnlySpan<byte> array)
+    {
+        var holds = false;
+        for (var at = 0; !holds && JsonWalk.TryNextElement(array, ref at, out var element); )
+            holds = inner.Holds(document, element);
+        return holds;
+    }
+
+    private bool HoldsForMember(Document document, ReadOnlySpan<byte> json)
+    {
+        var holds = false;
+        for (var at = 0; !holds && JsonWalk.TryNextMember(json, ref at, out var name, out var value); )
+            holds = !list.Path.Hides(name) && inner.Holds(document, [(byte)'[', .. name, (byte)',', .. value, (byte)']']);
+        return holds;
+    }
 }

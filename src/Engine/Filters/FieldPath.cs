@@ -1,63 +1,138 @@
-using System.Globalization;
 using System.Text;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Filters;
 
-/// <summary>A place in a document, such as <c>$.lines[*].sku</c>.</summary>
+/// <summary>A place in a document, such as <c>$.lines[*].sku</c>, in one dialect.</summary>
 internal sealed class FieldPath
 {
+    /// <summary>A smaller part is walked faster than it is remembered.</summary>
+    private const int RememberedBytes = 256;
+
+    private readonly PathStep[] _written;
     private readonly Step[] _steps;
 
     /// <summary>The number of steps before <c>[*]</c>; null without it.</summary>
     private readonly int? _star;
 
-    private FieldPath(string text, Step[] steps, int? star) => (Text, _steps, _star) = (text, steps, star);
+    private FieldPath(string text, PathStep[] written, Dialect dialect)
+    {
+        (Text, _written, Dialect) = (text, written, dialect);
+        var steps = new List<Step>(written.Length);
+        foreach (var step in written)
+        {
+            if (step != PathStep.Star)
+            {
+                steps.Add(new(step, dialect.HasFlag(Dialect.IgnoresCase) && !step.IsQuoted));
+                continue;
+            }
+
+            // [*] enters $values by itself. Programs of 0.4.0 name it, and share their indexes with newer ones.
+            if (dialect != Dialect.Of040 && steps is [.., { Written.Name: "$values" }])
+                steps.RemoveAt(steps.Count - 1);
+            _star = _star is null ? steps.Count : throw new FormatException("can have only one [*]; use any");
+        }
+
+        _steps = [.. steps];
+    }
 
     public string Text { get; }
 
+    public Dialect Dialect { get; }
+
     public bool HasStar => _star is not null;
 
-    /// <exception cref="FormatException">The message says what is wrong.</exception>
-    public static FieldPath Parse(string text)
-    {
-        if (!text.StartsWith('$'))
-            throw new FormatException("must begin with $, as in $.customer");
-        var (steps, star) = (new List<Step>(), default(int?));
-        for (var at = 1; at < text.Length; )
-        {
-            var rest = text.AsSpan(at + 1);
-            var word = rest.IndexOfAny(".[]") is >= 0 and var length ? rest[..length] : rest;
-            var isBracket = text[at] == '[' && rest[word.Length..].StartsWith(']');
-            if (text[at] == '.' && !word.IsEmpty)
-                steps.Add(new(Encoding.UTF8.GetBytes(word.ToString()), Position: 0));
-            else if (isBracket && word is "*")
-                star = star is null ? steps.Count : throw new FormatException("can have only one [*]");
-            else if (isBracket && int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var position))
-                steps.Add(new(Name: null, position));
-            else
-                throw new FormatException($"needs .name, [number] or [*] at character {at + 1}");
-            if (steps.Count > QueryLimits.MaxPathSteps)
-                throw new FormatException($"has more than {QueryLimits.MaxPathSteps} steps, which is the limit");
-            at += word.Length + (isBracket ? 2 : 1);
-        }
+    public bool HasQuotes => Array.Exists(_written, step => step.IsQuoted);
 
-        return new(text, [.. steps], star);
+    /// <summary>The number of its steps, without <c>[*]</c>.</summary>
+    public int Length => _steps.Length;
+
+    /// <inheritdoc cref="PathSyntax.Read" path="/exception"/>
+    public static FieldPath Parse(string text, Dialect dialect, bool isStored)
+    {
+        PathStep[] steps = [.. PathSyntax.Read(text, isStored).Take(QueryLimits.MaxPathSteps + 2)];
+        return steps.Count(step => step != PathStep.Star) > QueryLimits.MaxPathSteps
+            ? throw new FormatException($"has more than {QueryLimits.MaxPathSteps} steps, which is the limit")
+            : new(text, steps, dialect);
+    }
+
+    public FieldPath In(Dialect dialect) => new(Text, _written, dialect);
+
+    /// <summary>Whether both find the same in every document.</summary>
+    public bool IsSameAs(FieldPath other)
+    {
+        var isSame = (Dialect, _star, Length) == (other.Dialect, other._star, other.Length);
+        for (var i = 0; isSame && i < Length; i++)
+            isSame = _steps[i].IsSameAs(other._steps[i]);
+        return isSame;
     }
 
     /// <summary>The value; with <c>[*]</c>, the array before it.</summary>
-    public ReadOnlySpan<byte> Find(ReadOnlySpan<byte> document) =>
-        Walk(JsonWalk.Root(document), _steps.AsSpan(0, _star ?? _steps.Length));
+    public Finding Find(Document document, ReadOnlySpan<byte> json) => Walk(document, json, 0, _star ?? Length);
 
     /// <summary>The value behind <c>[*]</c>.</summary>
-    public ReadOnlySpan<byte> FindIn(ReadOnlySpan<byte> element) => Walk(element, _steps.AsSpan(_star!.Value));
+    public Finding FindIn(Document document, ReadOnlySpan<byte> element) =>
+        Walk(document, element, _star!.Value, Length);
 
-    private static ReadOnlySpan<byte> Walk(ReadOnlySpan<byte> json, ReadOnlySpan<Step> steps)
+    /// <summary>A serializer that stores the type or the identity of a list puts an object around it.</summary>
+    public ReadOnlySpan<byte> ListOf(ReadOnlySpan<byte> json) =>
+        Dialect != Dialect.Of040 && JsonWalk.Member(json, "$values"u8) is [(byte)'[', ..] values ? values : json;
+
+    /// <summary>Whether a member is the serializer's own, and so no key of a dictionary.</summary>
+    public bool Hides(ReadOnlySpan<byte> quotedName) =>
+        Dialect.HasFlag(Dialect.FollowsRefs)
+        && (quotedName.SequenceEqual("\"$id\""u8) || quotedName.SequenceEqual("\"$type\""u8));
+
+    private Finding Walk(Document document, ReadOnlySpan<byte> json, int first, int end)
     {
-        foreach (var (name, position) in steps)
-            json = name is null ? JsonWalk.Element(json, position) : JsonWalk.Member(json, name);
-        return json;
+        var follows = document.HasRefs && Dialect.HasFlag(Dialect.FollowsRefs);
+        for (var at = first; at < end; at++)
+        {
+            var owner = follows ? document.Resolve(json) : json;
+            var step = _steps[at];
+            if (!document.HasRefs || owner.Length < RememberedBytes)
+                json = Take(step, owner);
+            else if (document.TryRecall(step, owner, out var known))
+                json = owner[known];
+            else
+                document.Remember(step, owner, json = Take(step, owner));
+            if (json.IsEmpty)
+                return new([], owner.StartsWith(step.Name is null ? (byte)'[' : (byte)'{') ? at : Length);
+        }
+
+        return new(follows ? document.Resolve(json) : json, Length);
     }
 
-    private readonly record struct Step(byte[]? Name, int Position);
+    private ReadOnlySpan<byte> Take(Step step, ReadOnlySpan<byte> owner) =>
+        step.Name is null ? JsonWalk.Element(ListOf(owner), step.Written.Position)
+        : step.IgnoresCase ? JsonWalk.CaselessMember(owner, step.Name)
+        : JsonWalk.Member(owner, step.Name);
+
+    private sealed class Step(PathStep written, bool ignoresCase)
+    {
+        public PathStep Written { get; } = written;
+
+        public bool IgnoresCase { get; } = ignoresCase;
+
+        public byte[]? Name { get; } =
+            written.Name is null ? null
+            : ignoresCase ? Letters.Fold(Encoding.UTF8.GetBytes(written.Name))
+            : Encoding.UTF8.GetBytes(written.Name);
+
+        public bool IsSameAs(Step other) =>
+            (Name is null, Written.Position, IgnoresCase)
+                == (other.Name is null, other.Written.Position, other.IgnoresCase)
+            && Name.AsSpan().SequenceEqual(other.Name);
+    }
+}
+
+/// <summary>What a path has found.</summary>
+internal readonly ref struct Finding(ReadOnlySpan<byte> json, int gap)
+{
+    /// <summary>Empty if the value is missing.</summary>
+    public ReadOnlySpan<byte> Json { get; } = json;
+
+    /// <summary>Then the step that its owner lacks; the path's length if an owner is null or of another type.</summary>
+    public int Gap { get; } = gap;
 }

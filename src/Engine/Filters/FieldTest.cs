@@ -12,22 +12,24 @@ internal enum TestKind
     Gt,
     Gte,
     StartsWith,
+    EndsWith,
+    Contains,
 }
 
 /// <summary>An operator with its operands, which are JSON. Only <c>in</c> can have more or fewer than one.</summary>
-internal sealed class FieldTest(TestKind kind, byte[][] operands, bool isTime)
+internal sealed class FieldTest(TestKind kind, byte[][] operands, Reading reading)
 {
     private readonly byte[][] _keys =
     [
-        .. operands.Select(operand => SortKey.Of(operand, isTime, int.MaxValue)).Order(ByteOrder.Instance),
+        .. operands.Select(operand => SortKey.Of(operand, reading, int.MaxValue)).Order(ByteOrder.Instance),
     ];
 
     public TestKind Kind => kind;
 
     public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
 
-    /// <summary>The operand as an entry has it.</summary>
-    public byte[] EntryKey => SortKey.Of(operands[0], isTime, QueryLimits.EntryFieldLength);
+    /// <summary>The operands as entries have them.</summary>
+    public IEnumerable<byte[]> EntryKeys => operands.Select(operand => SortKey.Of(operand, reading, QueryLimits.EntryFieldLength));
 
     /// <summary>Takes the <see cref="SortKey"/> of a value.</summary>
     public bool Holds(ReadOnlySpan<byte> key) =>
@@ -38,6 +40,8 @@ internal sealed class FieldTest(TestKind kind, byte[][] operands, bool isTime)
             TestKind.In => IsListed(key),
             TestKind.StartsWith => key.StartsWith(_keys[0].AsSpan(..^1)),
             _ when key[0] != _keys[0][0] => false,
+            TestKind.EndsWith => key[1..].EndsWith(_keys[0].AsSpan(1)),
+            TestKind.Contains => key[1..].IndexOf(_keys[0].AsSpan(1..^1)) >= 0,
             TestKind.Lt => key.SequenceCompareTo(_keys[0]) < 0,
             TestKind.Lte => key.SequenceCompareTo(_keys[0]) <= 0,
             TestKind.Gt => key.SequenceCompareTo(_keys[0]) > 0,

@@ -6,7 +6,10 @@ using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Filters;
 
-/// <summary>The entries that an index has for a value (docs/formats/indexes.md).</summary>
+/// <summary>
+/// The entries that an index has for a value (docs/formats/indexes.md). A wide index has those of all dialects, which
+/// for most values are the same. Release 0.4.0 wrote only those of its own.
+/// </summary>
 internal sealed class IndexLayout(IndexDefinition definition)
 {
     /// <summary>The first byte of all entries.</summary>
@@ -15,11 +18,38 @@ internal sealed class IndexLayout(IndexDefinition definition)
     /// <summary>Stands in an entry for all elements of an array that is too long. No sort key begins so.</summary>
     public const byte LongArray = 0;
 
-    private const int FieldBytes = QueryLimits.EntryFieldLength + SortKey.Overhead;
+    private static readonly Dialect[] Dialects =
+    [
+        Dialect.Of040,
+        Dialect.None,
+        Dialect.Typed,
+        Dialect.Typed | Dialect.IgnoresCase,
+        Dialect.Typed | Dialect.FollowsRefs,
+        Dialect.Typed | Dialect.IgnoresCase | Dialect.FollowsRefs,
+    ];
 
     public IndexDefinition Definition => definition;
 
-    public Field[] Fields { get; } = QueryParser.ReadFields(definition.Fields);
+    public Field[] Fields { get; } = Array.ConvertAll(QueryParser.ReadFields(definition.Fields), each => each.In(Dialect.None, each.Reading));
+
+    /// <summary>Each way in which a query can read the fields. The first is that of 0.4.0.</summary>
+    public EntryFields[] Variants => field ??= [.. Dialects.SelectMany(VariantsIn)];
+
+    /// <summary>Without those that always agree with another.</summary>
+    private EntryFields[] Further => field ??= [.. Variants.Skip(1).Where(each => each.Dialect switch
+    {
+        Dialect.Typed => Array.Exists(Fields, one => one.HasDefault),
+        _ => each.NeedsWideIndex,
+    })];
+
+    /// <summary>The length of an entry's mark and its first fields.</summary>
+    public static int LengthOf(ReadOnlySpan<byte> entry, int fields)
+    {
+        var at = 1;
+        for (var i = 0; i < fields; i++)
+            at += SortKey.LengthOf(entry[at..]);
+        return at;
+    }
 
     /// <summary>Fields as a definition has them.</summary>
     public static string Format(IEnumerable<Field> fields)
@@ -36,60 +66,56 @@ internal sealed class IndexLayout(IndexDefinition definition)
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
+    /// <summary>Defaults do not count: an index finds the matches for any, and a class can change its own.</summary>
     public bool IsSameAs(IndexLayout other) =>
         definition.Prefix.SequenceEqual(other.Definition.Prefix)
         && definition.Suffix.SequenceEqual(other.Definition.Suffix)
         && Fields.Length == other.Fields.Length
-        && Fields.Zip(other.Fields).All(pair => pair.First.IsSameAs(pair.Second));
+        && Fields.Zip(other.Fields).All(pair => pair.First.ReadsLike(pair.Second));
 
     /// <summary>Whether it has all keys that begin and end so.</summary>
     public bool Covers(ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> suffix) =>
         prefix.StartsWith(definition.Prefix) && suffix.EndsWith(definition.Suffix);
 
     /// <summary>The entries of a row, each once and in their order. A missing row has none.</summary>
-    public byte[][] EntriesOf(ScanItem? row) =>
+    public byte[][] EntriesOf(ScanItem? row, bool isWide = true) =>
         row is { } found && Condition.Always.Matches(found.ContentType, found.Value.Span)
-            ? EntriesOf(found.Key.Span, found.Value.Span)
+            ? EntriesOf(found.Key.Span, found.Value.Span, isWide)
             : [];
 
     /// <summary>The same for a document that is known to be valid.</summary>
-    public byte[][] EntriesOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> document)
+    public byte[][] EntriesOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isWide = true)
     {
-        if (Fields is [{ Path.HasStar: true } list])
-            return EntriesOfElements(list, key, list.Path.Find(document));
-        Span<byte> values = stackalloc byte[Fields.Length * FieldBytes];
-        var length = 0;
-        foreach (var each in Fields)
-            length += each.WriteKey(each.Path.Find(document), QueryLimits.EntryFieldLength, values[length..]);
-        return
-        [
-            [EntryMark, .. values[..length], .. key],
-        ];
-    }
-
-    public ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> entry)
-    {
-        var at = 1;
-        for (var i = 0; i < Fields.Length; i++)
-            at += SortKey.LengthOf(entry.Span[at..]);
-        return entry[at..];
-    }
-
-    private static byte[][] EntriesOfElements(Field list, ReadOnlySpan<byte> key, ReadOnlySpan<byte> array)
-    {
-        Span<byte> value = stackalloc byte[FieldBytes];
-        var entries = new SortedSet<byte[]>(ByteOrder.Instance);
-        for (int at = 0, count = 1; JsonWalk.TryNextElement(array, ref at, out var element); count++)
+        var document = new Document(value, followsRefs: isWide);
+        var entries = Variants[0].EntriesOf(key, document);
+        foreach (var variant in isWide ? Further : [])
         {
-            if (count > QueryLimits.MaxIndexedElements)
-                return
-                [
-                    [EntryMark, LongArray, .. key],
-                ];
-            var length = list.WriteKey(list.Path.FindIn(element), QueryLimits.EntryFieldLength, value);
-            entries.Add([EntryMark, .. value[..length], .. key]);
+            // Without a reference, only a count shows that the serializer's own members are hidden.
+            if (variant.Fields[0].FollowsRefs && !document.HasRefs && Array.TrueForAll(Fields, each => each.Reading != Reading.Count))
+                continue;
+            var more = variant.EntriesOf(key, document);
+            if (!more.SequenceEqual(entries, ByteOrder.Instance))
+                entries = [.. entries.Union(more, ByteOrder.Instance).Order(ByteOrder.Instance)];
         }
 
-        return [.. entries];
+        // All entries of a key share a transaction, so the dialects together get no more than one could.
+        return entries.Length > QueryLimits.MaxIndexedElements + 1
+            ? [.. Variants[0].EntriesOf(key, document).Union([[EntryMark, LongArray, .. key]], ByteOrder.Instance).Order(ByteOrder.Instance)]
+            : entries;
+    }
+
+    public ReadOnlyMemory<byte> KeyOf(ReadOnlyMemory<byte> entry) => entry[LengthOf(entry.Span, Fields.Length)..];
+
+    /// <summary>A caseless field also serves its lowercase, which differs from it in a few rare letters.</summary>
+    private IEnumerable<EntryFields> VariantsIn(Dialect dialect)
+    {
+        IEnumerable<Field[]> variants = [[]];
+        foreach (var each in Fields)
+        {
+            Reading[] readings = each.Reading == Reading.Caseless ? [each.Reading, Reading.Lowercase] : [each.Reading];
+            variants = variants.SelectMany(earlier => readings.Select(Field[] (reading) => [.. earlier, each.In(dialect, reading)]));
+        }
+
+        return variants.Select(fields => new EntryFields(fields));
     }
 }

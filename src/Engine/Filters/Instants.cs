@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace GrainDb.Engine.Filters;
 
 /// <summary>
@@ -9,12 +11,27 @@ internal static class Instants
     private const int YearsOfCycle = 400;
     private const int DaysOfCycle = 146_097;
 
-    /// <summary>Returns a positive number of 100 ns; null if the text is no time. No offset means UTC.</summary>
+    public static bool IsDate(ReadOnlySpan<byte> text) => Fits(text, "0000-00-00"u8);
+
+    /// <summary>Writes what <see cref="Read"/> has returned, in UTC.</summary>
+    public static string Format(long ticks)
+    {
+        var (cycles, rest) = Math.DivRem(ticks, DaysOfCycle * TimeSpan.TicksPerDay);
+        var time = new DateTime(rest, DateTimeKind.Utc);
+        var year = time.Year + ((cycles - 1) * YearsOfCycle);
+        return string.Create(CultureInfo.InvariantCulture, $"{year:0000}-{time:MM-dd'T'HH:mm:ss.FFFFFFF}Z");
+    }
+
+    /// <summary>
+    /// Returns a positive number of 100 ns; null if the text is no time. No offset means UTC, and a date its midnight.
+    /// </summary>
     public static long? Read(ReadOnlySpan<byte> text)
     {
+        if (IsDate(text))
+            return Read([.. text, .. "T00:00:00"u8]);
         if (
             text.Length < 19
-            || !Fits(text[..10], "0000-00-00"u8)
+            || !IsDate(text[..10])
             || !"Tt "u8.Contains(text[10])
             || !Fits(text[11..19], "00:00:00"u8)
         )

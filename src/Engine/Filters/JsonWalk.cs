@@ -40,6 +40,71 @@ internal static class JsonWalk
         return found;
     }
 
+    /// <summary>The last member whose name <see cref="Letters.Fold"/> makes into this one.</summary>
+    public static ReadOnlySpan<byte> CaselessMember(ReadOnlySpan<byte> json, ReadOnlySpan<byte> folded)
+    {
+        ReadOnlySpan<byte> found = [];
+        if (json is not [(byte)'{', ..])
+            return found;
+
+        // No other letter folds into ASCII.
+        var (hasEscapes, isAscii) = (json.Contains((byte)'\\'), Ascii.IsValid(folded));
+        for (var at = SkipSpace(json, 1); at < json.Length && json[at] == '"'; )
+        {
+            var nameEnd = EndOfString(json, at);
+            var start = SkipSeparator(json, nameEnd);
+            var end = EndOfValue(json, start);
+            if (
+                isAscii
+                    ? (hasEscapes || nameEnd - at == folded.Length + 2) && Ascii.EqualsIgnoreCase(Text(json[at..nameEnd]), folded)
+                    : folded.SequenceEqual(Letters.Fold(Text(json[at..nameEnd])))
+            )
+                found = json[start..end];
+            at = SkipSeparator(json, end);
+        }
+
+        return found;
+    }
+
+    /// <summary>Steps through an object, from <paramref name="at"/> zero. A name has its quotes.</summary>
+    public static bool TryNextMember(ReadOnlySpan<byte> json, scoped ref int at, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        name = value = [];
+        var quote = SkipSeparator(json, at);
+        if (json is not [(byte)'{', ..] || json[quote..] is not [(byte)'"', ..])
+            return false;
+        name = json[quote..EndOfString(json, quote)];
+        var start = SkipSeparator(json, quote + name.Length);
+        at = EndOfValue(json, start);
+        value = json[start..at];
+        return true;
+    }
+
+    /// <summary>The places of all objects with a <c>$id</c>, by the bytes of that string.</summary>
+    public static Dictionary<string, Range> FindIds(ReadOnlySpan<byte> json)
+    {
+        var found = new Dictionary<string, Range>(StringComparer.Ordinal);
+        var open = new Stack<(int Start, string? Id)>();
+        for (var at = 0; json[at..].IndexOfAny("{}\""u8) is >= 0 and var next; )
+        {
+            var start = at + next;
+            at = json[start] == '"' ? EndOfString(json, start) : start + 1;
+            if (json[start] == '{')
+                open.Push((start, null));
+            else if (json[start] == '}' && open.TryPop(out var closed) && closed.Id is not null)
+                found[closed.Id] = closed.Start..at;
+            else if (
+                json[start..at].SequenceEqual("\"$id\""u8)
+                && json[SkipSpace(json, at)..] is [(byte)':', ..]
+                && json[SkipSeparator(json, at)..] is [(byte)'"', ..] id
+                && open.TryPop(out var owner)
+            )
+                open.Push((owner.Start, Encoding.Latin1.GetString(id[..EndOfString(id, 0)])));
+        }
+
+        return found;
+    }
+
     public static ReadOnlySpan<byte> Element(ReadOnlySpan<byte> json, int position)
     {
         for (var at = 0; TryNextElement(json, ref at, out var element); position--)

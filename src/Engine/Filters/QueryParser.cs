@@ -5,47 +5,50 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Filters;
 
 /// <summary>
-/// Reads conditions, orders and fields from valid JSON. It refuses wrong ones with a <see cref="GrainDbException"/>.
+/// Reads the parts of one query or index from valid JSON. It refuses wrong ones with a <see cref="GrainDbException"/>.
 /// </summary>
-internal sealed class QueryParser
+/// <param name="plain">The dialect of fields without <c>read</c>.</param>
+/// <param name="isStored">Whether a node has accepted the JSON before, perhaps one of an earlier release.</param>
+internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = false)
 {
-    private static readonly Dictionary<string, TestKind> Operators = Enum.GetValues<TestKind>()
-        .ToDictionary(kind => JsonNamingPolicy.CamelCase.ConvertName(kind.ToString()), StringComparer.Ordinal);
+    private static readonly Dictionary<string, TestKind> Operators = ByName(Enum.GetValues<TestKind>());
+    private static readonly Dictionary<string, Reading> Readings = ByName(Enum.GetValues<Reading>()[1..^1]),
+        OfLists = ByName([Reading.Pairs]),
+        OfSums = ByName([Reading.Count]);
 
     private static readonly string[] Connectives = ["and", "or", "not"];
-    private static readonly string[] OfField = ["path", "as", "default"];
+    private static readonly string[] OfField = ["path", "as", "default", "read"];
+    private static readonly string[] OfRead = ["ignoreCase", "refs", "defaults"];
+    private static readonly string[] OfAny = ["path", "as", "read", "any"];
     private static readonly string[] OfOrder = [.. OfField, "descending"];
-    private static readonly string[] OfCondition = [.. OfField, .. Operators.Keys, .. Connectives];
+    private static readonly string[] OfCondition = [.. OfField, .. Operators.Keys, "any", .. Connectives];
 
     private int _conditions;
 
-    public static Condition ReadWhere(byte[]? json)
-    {
-        if (json is null)
-            return Condition.Always;
-        using var document = JsonDocument.Parse(json);
-        return new QueryParser().ReadCondition(new(document.RootElement, "$.where"), level: 0);
-    }
+    /// <summary>Whether it has read something that release 0.4.0 refuses.</summary>
+    public bool HasNews { get; private set; }
 
-    public static Ordering? ReadOrder(byte[]? json)
-    {
-        if (json is null)
-            return null;
-        using var document = JsonDocument.Parse(json);
-        var order = new QueryPart(document.RootElement, "$.orderBy");
-        var members = order.AsObject(OfOrder);
-        return ReadField(order, members) is { Path.HasStar: false } field
-            ? new(field, members.TryGetValue("descending", out var descending) && descending.AsFlag())
-            : throw members["path"].Wrong("cannot have [*]");
-    }
+    public static QueryParser For(ValueFilter filter) =>
+        new(filter.IsAfter040 ? Dialect.None : Dialect.Of040, isStored: true);
 
-    /// <summary>Reads the fields of an index.</summary>
-    public static Field[] ReadFields(string json)
+    /// <summary>Reads the fields of a stored index.</summary>
+    public static Field[] ReadFields(string json) => new QueryParser(isStored: true).ReadIndex(json);
+
+    public Condition ReadCondition(byte[]? json) =>
+        json is null ? Condition.Always : Read(json, "$.where", part => ReadCondition(part, level: 0));
+
+    public Ordering[] ReadOrder(byte[]? json) => json is null ? [] : Read(json, "$.orderBy", ReadOrderings);
+
+    public Field? ReadGroupBy(byte[]? json) => ReadAggregate(json, "$.groupBy", Readings);
+
+    public Field? ReadSum(byte[]? json) => ReadAggregate(json, "$.sum", OfSums);
+
+    public Field[] ReadIndex(string json)
     {
         using var document = JsonDocument.Parse(json);
         var list = new QueryPart(document.RootElement, "$.fields");
         var fields = Array.ConvertAll(list.AsList(QueryLimits.MaxIndexFields), each =>
-            ReadField(each, each.AsObject(OfField))
+            ReadField(each, each.AsObject(OfField), Readings)
         );
         if (fields is [])
             throw list.Wrong("needs a field, such as {\"path\":\"$.customer\"}");
@@ -54,15 +57,56 @@ internal sealed class QueryParser
             : fields;
     }
 
+    private static Dictionary<string, T> ByName<T>(T[] values)
+        where T : struct, Enum =>
+        values.ToDictionary(each => JsonNamingPolicy.CamelCase.ConvertName(each.ToString()), StringComparer.Ordinal);
+
+    private static T Read<T>(byte[] json, string place, Func<QueryPart, T> read)
+    {
+        using var document = JsonDocument.Parse(json);
+        return read(new(document.RootElement, place));
+    }
+
+    private static bool IsSet(Dictionary<string, QueryPart> members, string name) =>
+        members.TryGetValue(name, out var flag) && flag.AsFlag();
+
+    private Field? ReadAggregate(byte[]? json, string place, Dictionary<string, Reading> readings)
+    {
+        HasNews |= json is not null;
+        return json is null ? null : Read(json, place, part => ReadSingle(part, part.AsObject(OfField), readings));
+    }
+
+    private Ordering[] ReadOrderings(QueryPart order)
+    {
+        var isList = order.Json.ValueKind == JsonValueKind.Array;
+        HasNews |= isList;
+        var parts = isList ? order.AsList(QueryLimits.MaxOrderFields) : [order];
+        if (parts is [])
+            throw order.Wrong("needs a field, such as {\"path\":\"$.total\"}");
+        return Array.ConvertAll(parts, part =>
+        {
+            var members = part.AsObject(OfOrder);
+            return new Ordering(ReadSingle(part, members, Readings), IsSet(members, "descending"));
+        });
+    }
+
     private Condition ReadCondition(QueryPart part, int level)
     {
         var members = part.AsObject(OfCondition);
-        if (Array.Find(Connectives, members.ContainsKey) is not { } word)
+        var word = Array.Find(Connectives, members.ContainsKey);
+        if (word is null && !members.ContainsKey("any"))
             return Count(part, ReadComparison(part, members));
-        if (members.Count > 1)
-            throw part.Wrong($"has '{word}', so it can have no other member");
         if (level == QueryLimits.MaxLevels)
             throw part.Wrong($"is deeper than {QueryLimits.MaxLevels} levels, which is the limit");
+        if (word is null)
+        {
+            HasNews = true;
+            var list = ReadSingle(part, part.AsObject(OfAny), OfLists);
+            return Count(part, new AnyElement(list, ReadCondition(members["any"], level + 1)));
+        }
+
+        if (members.Count > 1)
+            throw part.Wrong($"has '{word}', so it can have no other member");
         if (word == "not")
             return new Negation(ReadCondition(members[word], level + 1));
         var parts = Array.ConvertAll(members[word].AsList(QueryLimits.MaxConditions), each =>
@@ -77,50 +121,79 @@ internal sealed class QueryParser
             ? condition
             : throw part.Wrong($"is one too many; the limit is {QueryLimits.MaxConditions} conditions");
 
-    private static Comparison ReadComparison(QueryPart part, Dictionary<string, QueryPart> members)
+    private Comparison ReadComparison(QueryPart part, Dictionary<string, QueryPart> members)
     {
-        var field = ReadField(part, members);
+        var field = ReadField(part, members, Readings);
         FieldTest[] tests =
         [
             .. members
                 .Where(member => Operators.ContainsKey(member.Key))
-                .Select(member => ReadTest(Operators[member.Key], member.Value, field.IsTime)),
+                .Select(member => ReadTest(Operators[member.Key], member.Value, field.Reading)),
         ];
-        return tests is [] ? throw part.Wrong($"needs one of {string.Join(", ", Operators.Keys)}") : new(field, tests);
+        return tests is []
+            ? throw part.Wrong($"needs one of {string.Join(", ", Operators.Keys)}, any")
+            : new(field, tests);
     }
 
-    private static FieldTest ReadTest(TestKind kind, QueryPart operand, bool isTime)
+    private FieldTest ReadTest(TestKind kind, QueryPart operand, Reading reading)
     {
+        HasNews |= kind is TestKind.Contains or TestKind.EndsWith;
+        var isOfText = kind is TestKind.StartsWith or TestKind.Contains or TestKind.EndsWith;
         var problem = (kind, operand.Json.ValueKind) switch
         {
             (TestKind.Eq or TestKind.Ne or TestKind.In, _) => null,
-            (TestKind.StartsWith, _) when isTime => "cannot be combined with as",
-            (TestKind.StartsWith, not JsonValueKind.String) => "must be a string",
+            _ when isOfText && reading is Reading.Time or Reading.Count => "cannot be combined with a time or a count",
+            (_, not JsonValueKind.String) when isOfText => "must be a string",
+            (TestKind.Contains, _) when JsonWalk.Text(operand.Raw).Length > QueryLimits.MaxSearchedBytes =>
+                $"has more than {QueryLimits.MaxSearchedBytes} bytes, which is the limit",
             (_, JsonValueKind.String or JsonValueKind.Number) => null,
             _ => "must be a number, a string or a time",
         };
         if (problem is not null)
             throw operand.Wrong(problem);
         var operands = kind == TestKind.In ? operand.AsList(QueryLimits.MaxListValues) : [operand];
-        return new(kind, Array.ConvertAll(operands, each => ReadScalar(each, isTime)), isTime);
+        return new(
+            kind,
+            Array.ConvertAll(operands, each => ReadScalar(each, reading)),
+            reading is Reading.Time or Reading.Caseless ? reading : Reading.Value
+        );
     }
 
-    private static Field ReadField(QueryPart part, Dictionary<string, QueryPart> members)
+    private Field ReadSingle(QueryPart part, Dictionary<string, QueryPart> members, Dictionary<string, Reading> readings) =>
+        ReadField(part, members, readings) is { Path.HasStar: false } field
+            ? field
+            : throw members["path"].Wrong("cannot have [*]");
+
+    private Field ReadField(QueryPart part, Dictionary<string, QueryPart> members, Dictionary<string, Reading> readings)
     {
-        if (!members.TryGetValue("path", out var path))
+        if (!members.TryGetValue("path", out var text))
             throw part.Wrong("needs a path, such as $.customer");
-        var isTime = members.TryGetValue("as", out var type);
-        if (isTime && type.AsText() != "time")
-            throw type.Wrong("can only be \"time\"");
-        if (members.TryGetValue("default", out var given) && given.Raw.Length > QueryLimits.MaxDefaultBytes)
-            throw given.Wrong($"has {given.Raw.Length} bytes; the limit is {QueryLimits.MaxDefaultBytes}");
+        var reading = Reading.Value;
+        if (members.TryGetValue("as", out var type) && !readings.TryGetValue(type.AsText(), out reading))
+            throw type.Wrong($"can only be \"{string.Join("\" or \"", readings.Keys)}\"");
+        var read = members.TryGetValue("read", out var given) ? given.AsObject(OfRead) : null;
+        var path = ReadPath(text, read);
+        HasNews |= read is not null || reading is not (Reading.Value or Reading.Time) || path.HasQuotes;
+        return new(
+            path,
+            reading,
+            members.TryGetValue("default", out var fallback) ? ReadDefault(fallback, reading) : [],
+            read is not null && read.TryGetValue("defaults", out var list)
+                ? Array.ConvertAll(list.AsList(path.Length), each => ReadDefault(each, reading))
+                : null
+        );
+    }
+
+    private FieldPath ReadPath(QueryPart path, Dictionary<string, QueryPart>? read)
+    {
+        var dialect = read is null
+            ? plain
+            : Dialect.Typed
+                | (IsSet(read, "ignoreCase") ? Dialect.IgnoresCase : Dialect.None)
+                | (IsSet(read, "refs") ? Dialect.FollowsRefs : Dialect.None);
         try
         {
-            return new(
-                FieldPath.Parse(path.AsText()),
-                isTime,
-                members.TryGetValue("default", out var fallback) ? ReadScalar(fallback, isTime) : []
-            );
+            return FieldPath.Parse(path.AsText(), dialect, isStored);
         }
         catch (FormatException wrong)
         {
@@ -128,12 +201,23 @@ internal sealed class QueryParser
         }
     }
 
-    private static byte[] ReadScalar(QueryPart part, bool isTime)
+    private byte[] ReadDefault(QueryPart part, Reading reading) =>
+        part.Raw.Length > QueryLimits.MaxDefaultBytes
+            ? throw part.Wrong($"has {part.Raw.Length} bytes; the limit is {QueryLimits.MaxDefaultBytes}")
+            : ReadScalar(part, reading);
+
+    private byte[] ReadScalar(QueryPart part, Reading reading)
     {
-        if (part.Json.ValueKind is JsonValueKind.Object or JsonValueKind.Array)
-            throw part.Wrong("must be a string, a number, true, false or null");
-        if (isTime && part.Json.ValueKind != JsonValueKind.Null && SortKey.Of(part.Raw, isTime, 0) is [SortKey.Null])
-            throw part.Wrong("must be a time of RFC 3339, such as \"2030-01-31T12:00:00Z\"");
-        return part.Raw.ToArray();
+        var problem = (reading, part.Json.ValueKind) switch
+        {
+            (_, JsonValueKind.Object or JsonValueKind.Array) => "must be a string, a number, true, false or null",
+            (_, JsonValueKind.Null) => null,
+            (Reading.Count, not JsonValueKind.Number) => "must be a number, because the field is a count",
+            (Reading.Time, _) when SortKey.Of(part.Raw, reading, 0) is [SortKey.Null] =>
+                "must be a time of RFC 3339, such as \"2030-01-31T12:00:00Z\", or a date",
+            _ => null,
+        };
+        HasNews |= reading == Reading.Time && Instants.IsDate(JsonWalk.Text(part.Raw));
+        return problem is null ? part.Raw.ToArray() : throw part.Wrong(problem);
     }
 }

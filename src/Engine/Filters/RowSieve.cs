@@ -1,6 +1,10 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Filters;
 
@@ -13,21 +17,28 @@ internal sealed class RowSieve
 
     private readonly ValueFilter _filter;
     private readonly Condition _where;
+    private readonly Digest? _digest;
     private readonly int _walks;
     private int _keys,
         _examined,
-        _matched;
+        _matched,
+        _passedOver;
     private long _walkedBytes;
 
     public RowSieve(ValueFilter filter)
     {
-        (_filter, _where) = (filter, QueryParser.ReadWhere(filter.Where));
-        _walks = 1 + _where.Cost;
+        (_filter, _where, _digest) = (filter, QueryParser.For(filter).ReadCondition(filter.Where), Digest.Of(filter));
+        _walks = 1 + _where.Fields.Length + (_digest?.Walks ?? 0);
     }
 
-    public QueryFigures Figures => new(_keys, _examined, _matched);
+    public QueryFigures Figures => new(_keys, _examined, _matched) { PassedOver = _passedOver };
 
     public bool IsSpent => _keys >= Math.Min(MaxKeys, _filter.MaxKeys) || _walkedBytes >= MaxWalkedBytes;
+
+    /// <summary>Whether the digest had no room for the last row. The next page begins with that row.</summary>
+    public bool HasRefused { get; private set; }
+
+    public DigestRow[]? ToDigest() => _digest?.ToRows();
 
     /// <summary>Counts a row, and returns whether the page takes it.</summary>
     public bool Takes(MvccRow row, ReadOnlySpan<byte> userKey, bool hasPrefix)
@@ -36,11 +47,58 @@ internal sealed class RowSieve
         _walkedBytes += (long)_walks * row.Version.Value.Length;
         if (!hasPrefix || !userKey.EndsWith(_filter.Suffix))
             return false;
-        _examined++;
         var (contentType, value) = StoredValue.Read(row.Version.Value);
-        if (!_where.Matches(contentType, value.Span))
+        return Takes(userKey, contentType, value.Span);
+    }
+
+    /// <summary>Makes the answer to a scan from all JSON rows of a range that could not evaluate its filter.</summary>
+    public ScanResult Sift(ScanResult page, RangeScan scan, KeyspacePartitioning partitioning)
+    {
+        var (items, resume) = (new List<ScanItem>(), page.ResumeKey);
+        foreach (var item in page.Items)
+        {
+            var isFull = items.Count >= scan.Limit;
+            if (!isFull && Takes(RoutingKey.ToUserKey(partitioning, item.Key.Span), item.ContentType, item.Value.Span))
+                items.Add(scan.KeysOnly ? WithoutValue(item) : item);
+            if (isFull || HasRefused)
+            {
+                resume = item.Key.ToArray();
+                break;
+            }
+        }
+
+        (_keys, _passedOver) = (page.Figures.Keys, page.Figures.Examined - page.Figures.Matched);
+        _examined += _passedOver;
+        return page with { Items = items, ResumeKey = resume, Figures = Figures, Digest = ToDigest() };
+    }
+
+    public static ScanItem WithoutValue(ScanItem row) => row with { ContentType = "", Value = default, LeaseDigest = null };
+
+    /// <summary>To validate the values that do not match would halve the rate, so only their ends count.</summary>
+    private static bool LooksLikeJson(ReadOnlySpan<byte> value) =>
+        JsonWalk.Root(value)
+            is [(byte)'{', .., (byte)'}']
+                or [(byte)'[', .., (byte)']']
+                or [(byte)'"', .., (byte)'"']
+                or [(byte)'-' or (>= (byte)'0' and <= (byte)'9'), ..]
+                or [(byte)'t' or (byte)'f', .., (byte)'e']
+                or [(byte)'n', _, _, (byte)'l'];
+
+    private bool Takes(ReadOnlySpan<byte> key, string contentType, ReadOnlySpan<byte> value)
+    {
+        var isJson = StoredJson.IsMediaType(contentType) && LooksLikeJson(value);
+        var matches = isJson && _where.Holds(value) && _digest?.Consider(key, value) != false;
+        if (matches)
+            matches = isJson = StoredJson.IsDocument(value);
+        if (matches && _digest?.TryKeep() == false)
+        {
+            HasRefused = true;
             return false;
-        _matched++;
-        return !_filter.CountOnly;
+        }
+
+        _examined++;
+        _passedOver += isJson ? 0 : 1;
+        _matched += matches ? 1 : 0;
+        return matches && !_filter.CountOnly;
     }
 }

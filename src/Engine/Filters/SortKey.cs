@@ -1,4 +1,9 @@
 using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Filters;
 
@@ -21,6 +26,8 @@ internal static class SortKey
     /// <summary>The most bytes of a key beside its text or digits.</summary>
     public const int Overhead = 12;
 
+    public const int MaxEntryBytes = QueryLimits.EntryFieldLength + Overhead;
+
     private const byte Negative = 0,
         Zero = 1,
         Positive = 2;
@@ -30,15 +37,19 @@ internal static class SortKey
 
     private const int MaxShortExponent = 126;
 
-    public static byte[] Of(ReadOnlySpan<byte> json, bool isTime, int maxLength)
+    /// <summary>A number with more zeros is written with an exponent.</summary>
+    private const int MaxPlainExponent = 40;
+
+    public static byte[] Of(ReadOnlySpan<byte> json, Reading reading, int maxLength)
     {
-        var key = new byte[Math.Min(json.Length, maxLength) + Overhead];
-        return key[..Write(json, isTime, maxLength, key)];
+        var key = new byte[Math.Min(json.Length * 3 / 2, maxLength) + Overhead];
+        return key[..Write(json, reading, maxLength, key)];
     }
 
     /// <summary>Returns the number of written bytes. Like <see cref="JsonWalk"/>, it takes any bytes.</summary>
-    public static int Write(ReadOnlySpan<byte> json, bool isTime, int maxLength, Span<byte> key)
+    public static int Write(ReadOnlySpan<byte> json, Reading reading, int maxLength, Span<byte> key)
     {
+        var isTime = reading == Reading.Time;
         var first = json.IsEmpty ? 'n' : (char)json[0];
         if (isTime && first == '"' && Instants.Read(JsonWalk.Text(json)) is { } ticks)
         {
@@ -58,7 +69,7 @@ internal static class SortKey
         };
         return key[0] switch
         {
-            Text => 1 + WriteText(JsonWalk.Text(json), maxLength, key[1..]),
+            Text => 1 + WriteText(JsonWalk.Text(json), reading, maxLength, key[1..]),
             Number => 1 + WriteNumber(json, maxLength, key[1..]),
             _ => 1,
         };
@@ -79,9 +90,41 @@ internal static class SortKey
         return digits + keys[digits..].IndexOfAny(byte.MinValue, byte.MaxValue) + 1;
     }
 
-    /// <summary>UTF-8 has no byte 255, so adding one frees zero for the end.</summary>
-    private static int WriteText(ReadOnlySpan<byte> text, int maxLength, Span<byte> key)
+    /// <summary>The value of a key that is not cut. Arrays and objects are all <c>{}</c>.</summary>
+    public static string ToJson(byte[] key) =>
+        key switch
+        {
+            [Null] => "null",
+            [False] => "false",
+            [True] => "true",
+            [Composite] => "{}",
+            [Time, ..] => $"\"{Instants.Format(BinaryPrimitives.ReadInt64BigEndian(key.AsSpan(1)))}\"",
+            [Text, .. var text, _] => Quote(Array.ConvertAll(text, each => (byte)(each - 1))),
+            [Number, Positive, .. var rest, _] => FormatNumber(rest),
+            [Number, Negative, .. var rest, _] => $"-{FormatNumber(Array.ConvertAll(rest, each => (byte)~each))}",
+            _ => "0",
+        };
+
+    private static string Quote(byte[] text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+
+    private static string FormatNumber(ReadOnlySpan<byte> key)
     {
+        var isLong = key[0] is byte.MinValue or byte.MaxValue;
+        var exponent = isLong ? BinaryPrimitives.ReadInt64BigEndian(key[1..]) : key[0] - 128;
+        var digits = Encoding.ASCII.GetString(key[(isLong ? 1 + sizeof(long) : 1)..]);
+        return Math.Abs(exponent) > MaxPlainExponent ? string.Create(CultureInfo.InvariantCulture, $"0.{digits}e{exponent}")
+            : exponent <= 0 ? $"0.{new string('0', (int)-exponent)}{digits}"
+            : exponent < digits.Length ? digits.Insert((int)exponent, ".")
+            : digits.PadRight((int)exponent, '0');
+    }
+
+    /// <summary>UTF-8 has no byte 255, so adding one frees zero for the end.</summary>
+    private static int WriteText(scoped ReadOnlySpan<byte> text, Reading reading, int maxLength, Span<byte> key)
+    {
+        if (reading == Reading.Trimmed)
+            text = Letters.Trim(text);
+        else if (reading is Reading.Caseless or Reading.Lowercase)
+            text = key[..Letters.Lower(text, reading == Reading.Caseless, key[..Math.Min(key.Length, maxLength)])];
         var length = Math.Min(text.Length, maxLength);
         for (var i = 0; i < length; i++)
             key[i] = (byte)(text[i] + 1);

@@ -12,6 +12,8 @@ internal static class IndexFaults
         NoDoing = new(),
         // A transaction does not check the row of progress.
         NoRowCheck = new(),
+        // A build writes only the entries of release 0.4.0. The widening must make up for that.
+        BuildsNarrow = new(),
         // A query takes the index as it is.
         NoWait = new(),
         // A query takes keys for unchanged although their range has an intent.

@@ -142,7 +142,8 @@ internal sealed class IndexStep(
                 },
                 stopping
             );
-        writer.Replace(index.Layout.EntriesOf(before), index.Layout.EntriesOf(after));
+        var isWide = (before ?? after) is { } row && writer.Row.IsWideAt(_feed.Map.RoutingKeyOf(row.Key).Span);
+        writer.Replace(index.Layout.EntriesOf(before, isWide), index.Layout.EntriesOf(after, isWide));
     }
 
     private ValueTask<ScanItem?[]> ReadSomeAsync(IEnumerable<ReadOnlyMemory<byte>> keys, Timestamp at) =>

@@ -25,6 +25,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     /// <summary>A step asks every range, so a build does not take one for each page.</summary>
     private static readonly TimeSpan BuildBetweenSteps = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>A split or an election fails rounds for a moment. After this time, queries do not wait any more.</summary>
+    private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(2);
+
     private static readonly Backoff AfterFailures = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
 
     private readonly Lock _gate = new();
@@ -32,14 +35,17 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         _advanced = new();
     private Timestamp _wanted;
     private volatile IndexProgress? _progress;
-    private volatile bool _hasEnded;
+    private volatile bool _hasEnded,
+        _isStalled;
+    private long _failingSince;
     private EntryWriter? _writer;
 
     /// <summary>The version of the row to which the progress belongs.</summary>
     private Timestamp _version;
 
-    /// <summary>When it last tried to save. A full disk must not fail every round.</summary>
-    private Timestamp _savedAt;
+    /// <summary>When it last tried to save, and failed to widen. A full disk must not fail every round.</summary>
+    private Timestamp _savedAt,
+        _widenFailedAt;
 
     /// <summary>A task stays attached to its signal until that is raised, so idle rounds share one.</summary>
     private Task _nextQuestion = Task.CompletedTask;
@@ -70,7 +76,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
             var advanced = _advanced.NextAsync();
             if (
                 _progress is { } now
-                && (!now.IsBuilt || request.AtLeast.IsZero || now.Shows(request.AtLeast) || isLate)
+                && (!now.IsBuilt || request.AtLeast.IsZero || now.Shows(request.AtLeast) || isLate || _isStalled)
             )
                 return now;
 
@@ -101,7 +107,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         try
         {
             var pause = await StepAsync(stopping);
-            FailedRounds = 0;
+            (FailedRounds, _isStalled) = (0, false);
             if (_nextQuestion.IsCompleted)
                 _nextQuestion = _asked.NextAsync();
             if (pause > TimeSpan.Zero && Wanted <= _progress!.Done)
@@ -111,6 +117,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         catch (GrainDbException exception)
         {
             _writer = null;
+            if (FailedRounds == 0)
+                _failingSince = context.Time.GetTimestamp();
+            _isStalled = context.Time.GetElapsedTime(_failingSince) >= StalledAfter;
             if (_progress is { } last)
                 Publish(last with { Problem = exception.Failure.Detail });
             await Task.Delay(
@@ -141,6 +150,14 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
 
         _version = writer.Version;
         Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
+        if (row is { NarrowFrom: not null, Doing.IsZero: true } && context.MayWiden && row.Done >= _widenFailedAt.Add(SaveEvery))
+        {
+            _widenFailedAt = row.Done;
+            var pause = await BuildAsync(writer, row.Done, stopping);
+            _widenFailedAt = Timestamp.Zero;
+            return pause;
+        }
+
         if (row.Done >= Timestamp.Later(_savedAt, writer.Row.Done).Add(SaveEvery))
         {
             _savedAt = row.Done;
@@ -166,15 +183,16 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         return writer;
     }
 
-    /// <summary>Adds a page of keys, and returns the pause after it. Each transaction ends at a key.</summary>
+    /// <summary>Adds or widens a page of keys, and returns the pause after it. Each transaction ends at a key.</summary>
     private async Task<TimeSpan> BuildAsync(EntryWriter writer, Timestamp done, CancellationToken stopping)
     {
         var row = writer.Row with { Done = done };
+        var widens = row.Built is null;
         var map = context.Catalog.Current!.FindActive(index.Keyspace)
             ?? throw new GrainDbException(KeyRoute.NoKeyspace(index.Keyspace));
         var page = await context.Keys.ScanAsync(
             index.Keyspace,
-            IndexFeed.ScanOf(index, row.Done, context.Batch, row.Built),
+            IndexFeed.ScanOf(index, row.Done, context.Batch, row.Built ?? row.NarrowFrom),
             new ValueFilter(index.Definition.Suffix, Where: null, CountOnly: false, QueryLimits.MaxExaminedKeys),
             ReadConsistency.Linearizable,
             IndexContext.CallTimeout,
@@ -183,12 +201,14 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         foreach (var item in page.OrThrow().Items)
         {
             if (writer.IsFull)
-                await writer.CommitAsync(row with { Built = map.RoutingKeyOf(item.Key).ToArray() }, stopping);
+                await writer.CommitAsync(row.Reaching(map.RoutingKeyOf(item.Key).ToArray()), stopping);
 
-            writer.Replace([], index.Layout.EntriesOf(item.Key.Span, item.Value.Span));
+            writer.Replace(
+                widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
+                index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null));
         }
 
-        await writer.CommitAsync(row with { Built = page.ResumeKey }, stopping);
+        await writer.CommitAsync(row.Reaching(page.ResumeKey), stopping);
         _version = writer.Version;
         Publish(writer.Row.At(writer.SeenAt));
         return TimeSpan.Zero;

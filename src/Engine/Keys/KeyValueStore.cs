@@ -250,7 +250,7 @@ internal sealed class KeyValueStore(
         CancellationToken cancellationToken
     ) => ScanAsync(keyspace, query, values: null, consistency, timeout, cancellationToken);
 
-    /// <summary>With a filter the page also ends after half of the time. All nodes must know filters.</summary>
+    /// <summary>With a filter the page also ends after half of the time.</summary>
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         ScanQuery query,
@@ -271,17 +271,17 @@ internal sealed class KeyValueStore(
                 snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)))
                 : (KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
-                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, ReadAsync)
+                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, page => ReadAsync(snapshot, map, page))
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
                     ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
-                : ReadAsync(map, query),
+                : ReadAsync(snapshot, map, query),
             timeout,
             cancellationToken,
             snapshot => snapshot.FindActive(keyspace)?.Ranges ?? []
         );
 
-        ValueTask<ScanResult> ReadAsync(KeyspaceMap map, ScanQuery page) =>
-            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime }.RunAsync(
+        ValueTask<ScanResult> ReadAsync(CatalogSnapshot view, KeyspaceMap map, ScanQuery page) =>
+            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime, SiftsHere = values is { IsAfter040: true } or { Order: not null } && !view.AllNodesKnow(NodeRow.FormatOf050) }.RunAsync(
                 cancellationToken
             );
     }
@@ -293,14 +293,14 @@ internal sealed class KeyValueStore(
     private static async ValueTask<ScanResult> ScanRestoredAsync(
         KeyspaceMap map,
         ScanQuery query,
-        Func<KeyspaceMap, ScanQuery, ValueTask<ScanResult>> read
+        Func<ScanQuery, ValueTask<ScanResult>> read
     )
     {
         var mark = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(mark, map.Keyspace.CreatedAt.Value);
         if (query.ResumeKey is { } resume && !resume.AsSpan().EndsWith(mark))
             return ScanResult.Failed(EarlierKeyspace(map.Keyspace));
-        var page = await read(map, query with { ResumeKey = query.ResumeKey?[..^mark.Length] });
+        var page = await read(query with { ResumeKey = query.ResumeKey?[..^mark.Length] });
         return page.ResumeKey is { } next ? page with { ResumeKey = [.. next, .. mark] } : page;
     }
 

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -20,6 +21,8 @@ namespace GrainDb.Engine.Keys;
 /// </summary>
 internal sealed class ScanPlan
 {
+    private const int RowsSiftedAtOnce = 1_000;
+
     private readonly KeyspaceMap _map;
     private readonly ScanQuery _query;
     private readonly ReadConsistency _consistency;
@@ -49,6 +52,9 @@ internal sealed class ScanPlan
 
     /// <summary>With <see cref="Values"/>: the page ends when this time is over.</summary>
     public TimeBudget PageTime { get; init; }
+
+    /// <summary>Whether this node evaluates <see cref="Values"/>, because a node of 0.4.0 would misread them.</summary>
+    public bool SiftsHere { get; init; }
 
     public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
     {
@@ -139,6 +145,7 @@ internal sealed class ScanPlan
         var bytes = KeyLimits.MaxScanPageBytes;
         ScanResult? last = null;
         var figures = default(QueryFigures);
+        var digest = Digest.Of(Values);
         while (!IsExhausted)
         {
             var range = _map.Ranges[_query.Reverse ? _map.LastIndexBelow(_end) : _map.IndexOf(_start)];
@@ -159,11 +166,13 @@ internal sealed class ScanPlan
                 Reader = reader,
                 Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
-            var page = await _ranges.ScanAsync(range, scan, present);
+            var page = await (SiftsHere ? SiftAsync(range, scan, present) : _ranges.ScanAsync(range, scan, present));
             if (page.Failure is not null || !page.UncertainAt.IsZero)
                 return (page, true);
             if (mayReadEarlier && page.ReadTimestamp < at)
                 return (page, false);
+            if (digest?.TryMerge(page.Digest ?? []) == false)
+                return Result(_start);
             last = page;
             at = page.ReadTimestamp;
             staleness = page.Staleness > staleness.GetValueOrDefault() ? page.Staleness : staleness ?? page.Staleness;
@@ -181,7 +190,7 @@ internal sealed class ScanPlan
                 _end = next;
             else
                 _start = next;
-            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures)))
+            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures) || digest is { IsFull: true }))
                 return Result(next);
         }
 
@@ -197,9 +206,17 @@ internal sealed class ScanPlan
                     ServedBy = last?.ServedBy,
                     Staleness = staleness,
                     Figures = figures,
+Digest = digest?.ToRows(),
                 },
                 true
             );
+    }
+
+    private async ValueTask<ScanResult> SiftAsync(RangeDescriptor range, RangeScan scan, Timestamp present)
+    {
+        var all = new ValueFilter(scan.Values!.Suffix, Where: null, CountOnly: false, scan.Values.MaxKeys);
+        var page = await _ranges.ScanAsync(range, scan with { Values = all, KeysOnly = false, Limit = RowsSiftedAtOnce }, present);
+        return new RowSieve(scan.Values).Sift(page, scan, _map.Keyspace.Partitioning);
     }
 
     private bool IsSpent(QueryFigures figures) =>

@@ -15,20 +15,21 @@ internal static class IndexRows
     {
         foreach (var index in keyspace.Indexes ?? [])
         {
-            foreach (var rule in keyspace.Regions?.Rules ?? [])
-            {
-                var prefix = Encoding.UTF8.GetBytes(rule.Prefix);
-                if (prefix.Length > index.Prefix.Length && prefix.StartsWith(index.Prefix))
-                    throw new GrainDbException(
-                        Failure.NotApplied(
-                            ErrorCode.InvalidRequest,
-                            $"only some keys of index '{index.Name}' would lie under the rule for '{rule.Prefix}'; "
-                                + "the prefix of an index must lie under one rule of the regions"
-                        )
-                    );
-            }
+            if (FindInnerRule(keyspace, index.Prefix) is { } rule)
+                throw new GrainDbException(
+                    Failure.NotApplied(
+                        ErrorCode.InvalidRequest,
+                        $"only some keys of index '{index.Name}' would lie under the rule for '{rule}'; "
+                            + "the prefix of an index must lie under one rule of the regions"
+                    )
+                );
         }
     }
+
+    /// <summary>The prefix of a rule that has only some of the keys with a prefix; null if there is none.</summary>
+    public static string? FindInnerRule(KeyspaceDescriptor keyspace, byte[] prefix) =>
+        (keyspace.Regions?.Rules ?? []).Select(rule => rule.Prefix)
+            .FirstOrDefault(rule => Encoding.UTF8.GetBytes(rule) is var bytes && bytes.Length > prefix.Length && bytes.StartsWith(prefix));
 
     /// <summary>The row of a keyspace with other indexes.</summary>
     public static MetaChange With(KeyspaceMap map, IEnumerable<IndexDefinition> indexes)

@@ -40,7 +40,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
                 stored = new(map.Keyspace, index);
         } while (stored is null);
 
-        if (!stored.Layout.IsSameAs(new(index)))
+        if (!Repeats(index, stored.Definition))
             throw Failed(
                 ErrorCode.IndexExists,
                 $"index '{index.Name}' exists with another definition; delete it, or choose another name"
@@ -51,6 +51,8 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
         await AnnounceAsync();
         return index;
     }
+
+    public bool Repeats(IndexDefinition requested, IndexDefinition existing) => new IndexLayout(existing).IsSameAs(new(requested));
 
     public async Task<IndexStatus[]> ListAsync(
         string keyspace,
@@ -98,6 +100,11 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
 
     private static MetaChange Add(CatalogSnapshot view, KeyspaceMap map, IndexDefinition index)
     {
+        // Every node reads the definition, and one of 0.4.0 would fail on what is new.
+        var parser = new QueryParser();
+        _ = parser.ReadIndex(index.Fields);
+        if (parser.HasNews && !view.AllNodesKnow(NodeRow.FormatOf050))
+            throw Failed(ErrorCode.Unavailable, "these fields need release 0.5.0 on all nodes; upgrade them");
         if (map.Keyspace.IsSystem)
             throw Failed(ErrorCode.Forbidden, $"keyspace '{map.Keyspace.Name}' belongs to the system");
         if (map.Indexes.Count >= QueryLimits.MaxIndexes)

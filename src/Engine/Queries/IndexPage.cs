@@ -1,3 +1,4 @@
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
@@ -8,8 +9,8 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>
-/// One page of a query by an index. It scans entries, reads their keys, and keeps the rows whose value gives that entry
-/// and meets the whole query.
+/// One page of a query by an index. It scans entries, reads their keys, and keeps the rows that have that position and
+/// meet the whole query.
 /// </summary>
 internal sealed class IndexPage(
     ParsedQuery query,
@@ -26,28 +27,28 @@ internal sealed class IndexPage(
     private static readonly TimeSpan SettledAge = TimeSpan.FromSeconds(5);
 
     private readonly QueryRequest _request = query.Request;
-    private readonly bool _isReverse = query.Order is { IsDescending: true };
+    private readonly bool _isReverse = plan.IsOrdered && query.Order[0].IsDescending;
+    private readonly Digest? _digest = plan.IsOrdered ? null : Digest.Of(query.Filter);
     private readonly List<ScanItem> _items = [];
-    private int _entries,
+    private int _scans,
         _examined,
         _matched,
         _bytes;
+    private bool _hasRefused;
 
-    /// <summary>Both snapshots are named, so the nearest replica that has them will do.</summary>
-    private ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, _request.Consistency.LocalOnly);
+    private bool KeepsRows => _digest is null && !_request.CountOnly;
 
-    private bool IsFull => _items.Count >= _request.Limit || _bytes >= KeyLimits.MaxScanPageBytes;
+    private bool IsFull => _hasRefused || _items.Count >= _request.Limit || _bytes >= KeyLimits.MaxScanPageBytes;
 
     private bool IsLate => budget.Elapsed >= budget.Left;
 
+    /// <param name="from">The resume key of the previous page; null on the first.</param>
     /// <exception cref="GrainDbException">The entries or their keys cannot be read.</exception>
-    public async Task<QueryResult> ReadAsync()
+    public async Task<QueryResult> ReadAsync(byte[]? from)
     {
         byte[]? resume = null;
-        foreach (var interval in plan.Intervals)
-            resume ??= await ReadAsync(
-                _request.From is { } from ? interval.From(from.ResumeKey, _isReverse) : interval
-            );
+        foreach (var lanes in _isReverse ? plan.Lanes.Reverse() : plan.Lanes)
+            resume ??= await ReadLanesAsync(from is null ? lanes : RestOf(lanes, from));
 
         // The reads may have refreshed the view, and reached the ranges of another history.
         if (plan.Index.FindEntries(context.Catalog.Current!) is null)
@@ -55,8 +56,9 @@ internal sealed class IndexPage(
         var page = new ScanResult
         {
             Items = _items,
+            Digest = _digest?.ToRows(),
             ReadTimestamp = pair.Done,
-            Figures = new(_entries, _examined, _matched),
+            Figures = new(_examined, _examined, _matched),
             Staleness =
                 _request.Consistency.Level == ReadLevel.Linearizable
                     ? null
@@ -69,80 +71,113 @@ internal sealed class IndexPage(
         );
     }
 
-    /// <returns>The resume key if the page ends in this interval, else null.</returns>
-    private async ValueTask<byte[]?> ReadAsync(EntryInterval rest)
+    private List<EntryLane> RestOf(IEnumerable<EntryLane> lanes, byte[] resume) =>
+        [
+            .. lanes
+                .Select(lane => lane with { Positions = lane.Positions.From(resume, _isReverse) })
+                .Where(lane => !lane.Positions.IsEmpty),
+        ];
+
+    private byte[]? FirstOf(IEnumerable<byte[]> positions) =>
+        _isReverse ? positions.Max(ByteOrder.Instance) : positions.Min(ByteOrder.Instance);
+
+    /// <returns>The resume key if the page ends in these lanes, else null.</returns>
+    private async ValueTask<byte[]?> ReadLanesAsync(List<EntryLane> lanes)
     {
-        while (!rest.IsEmpty)
+        while (lanes is not [])
         {
-            if (IsFull || _entries >= QueryLimits.MaxExaminedKeys || (_entries > 0 && IsLate))
-                return _isReverse ? rest.End : rest.Start;
+            if (IsFull || _examined >= QueryLimits.MaxExaminedKeys || (_scans++ > 0 && IsLate))
+                return FirstOf(lanes.Select(lane => _isReverse ? lane.Positions.End : lane.Positions.Start));
 
             // The more entries have missed, the more are read at once.
-            var wanted = _request.CountOnly ? MaxEntriesAtOnce : _request.Limit - _matched + (_entries - _matched);
-            var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), QueryLimits.MaxExaminedKeys - _entries);
-            var scan = new ScanQuery(
-                rest.Start,
-                rest.End,
-                pair.EntriesAt,
-                limit,
-                _isReverse,
-                KeysOnly: true,
-                ResumeKey: null
-            );
-            var page = await context.Keys.ScanAsync(plan.Index.Entries, scan, Nearest, budget.Left, cancellationToken);
-            _entries += Math.Max(page.OrThrow().Items.Count, page.ResumeKey is null ? 0 : 1);
-            if ((await ExamineAsync(page.Items) ?? page.ResumeKey) is not { } resume)
+            var wanted = KeepsRows ? _request.Limit - _matched + (_examined - _matched) : MaxEntriesAtOnce;
+            var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), QueryLimits.MaxExaminedKeys - _examined);
+            var batch = lanes is [var only] ? await ScanAsync(only, limit) : await MergeAsync(lanes, limit);
+            if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)
                 break;
-            rest = rest.From(resume, _isReverse);
+            lanes = RestOf(lanes, resume);
         }
 
         return null;
     }
 
-    /// <returns>The resume key if the page ends among these entries, else null.</returns>
-    private async ValueTask<byte[]?> ExamineAsync(IReadOnlyList<ScanItem> entries)
+    private async Task<Batch> ScanAsync(EntryLane lane, int limit)
     {
-        var at = Timestamp.Later(pair.UnchangedSince, pair.Done.Add(-SettledAge));
-        var found = entries
-            .Select(item => (Entry: item.Key, Key: plan.Index.Layout.KeyOf(item.Key)))
-            .Where(each => each.Key.Span.StartsWith(_request.Prefix) && each.Key.Span.EndsWith(_request.Suffix))
-            .ToList();
-        var next = 0;
-        while (next < found.Count && !IsFull && (next == 0 || !IsLate))
-        {
-            var keys = found.Skip(next).Select(each => each.Key);
-            var rows = await context.Lookups.ReadSomeAsync(
-                _request.Keyspace,
-                keys,
-                at,
-                Nearest,
-                budget.Left,
-                cancellationToken
-            );
-            for (var i = 0; i < rows.Length && !IsFull; i++)
-                Examine(found[next++].Entry, rows[i]);
-        }
-
-        return next == found.Count ? null
-            : _isReverse ? [.. found[next].Entry.Span, 0]
-            : found[next].Entry.ToArray();
+        var (start, end) = lane.Entries;
+        var scan = new ScanQuery(start, end, pair.EntriesAt, limit, _isReverse, KeysOnly: true, ResumeKey: null);
+        var page = await context.Keys.ScanAsync(plan.Index.Entries, scan, query.Nearest, budget.Left, cancellationToken);
+        return new(
+            [.. page.OrThrow().Items.Select(item => new Entry(lane.PositionOf(item.Key.Span), plan.Index.Layout.KeyOf(item.Key)))],
+            page.ResumeKey is { } resume ? lane.PositionOf(resume) : null
+        );
     }
 
-    private void Examine(ReadOnlyMemory<byte> entry, ScanItem? found)
+    /// <summary>The positions are complete only as far as every lane was read.</summary>
+    private async Task<Batch> MergeAsync(List<EntryLane> lanes, int limit)
     {
-        _examined++;
+        var share = Math.Min(limit, MaxEntriesAtOnce / lanes.Count);
+        var batches = await Task.WhenAll(lanes.Select(lane => ScanAsync(lane, share)));
+        var resume = FirstOf(batches.Select(batch => batch.Resume).OfType<byte[]>());
+        var entries = batches
+            .SelectMany(batch => batch.Entries)
+            .Where(entry => resume is null || entry.Position.SequenceCompareTo(resume) >= 0 == _isReverse)
+            .DistinctBy(entry => entry.Position, ByteOrder.Instance)
+            .OrderBy(entry => entry.Position, ByteOrder.Instance)
+            .ToList();
+        if (_isReverse)
+            entries.Reverse();
+        return entries.Count > limit ? new(entries[..limit], ResumeAt(entries[limit])) : new(entries, resume);
+    }
+
+    private byte[] ResumeAt(Entry entry) => _isReverse ? [.. entry.Position, 0] : entry.Position;
+
+    /// <returns>The resume key if the page ends among these entries, else null.</returns>
+    private async ValueTask<byte[]?> ExamineAsync(List<Entry> entries)
+    {
+        var at = Timestamp.Later(pair.UnchangedSince, pair.Done.Add(-SettledAge));
+        ScanItem?[] rows = [];
+        for (int next = 0, row = 0; next < entries.Count; next++, _examined++)
+        {
+            var entry = entries[next];
+            if (!IsAsked(entry))
+                continue;
+            if (IsFull || (row > 0 && row == rows.Length && IsLate))
+                return ResumeAt(entry);
+            if (row == rows.Length)
+            {
+                var keys = entries.Skip(next).Where(IsAsked).Select(each => each.Key);
+                rows = await context.Lookups.ReadSomeAsync(_request.Keyspace, keys, at, query.Nearest, budget.Left, cancellationToken);
+                row = 0;
+            }
+
+            Examine(entry, rows[row++]);
+            if (_hasRefused)
+                return ResumeAt(entry);
+        }
+
+        return null;
+    }
+
+    private bool IsAsked(Entry entry) =>
+        entry.Key.Span.StartsWith(_request.Prefix) && entry.Key.Span.EndsWith(_request.Suffix);
+
+    private void Examine(Entry entry, ScanItem? found)
+    {
         if (
             found is not { } row
             || !query.Where.Matches(row.ContentType, row.Value.Span)
-            || !Array.Exists(plan.Index.Layout.EntriesOf(row.Key.Span, row.Value.Span), each =>
-                entry.Span.SequenceEqual(each)
-            )
+            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span))
         )
             return;
-        _matched++;
-        if (_request.CountOnly)
+        _hasRefused = _digest is not null && _digest.Consider(row.Key.Span, row.Value.Span) && !_digest.TryKeep();
+        _matched += _hasRefused ? 0 : 1;
+        if (!KeepsRows)
             return;
-        _items.Add(_request.KeysOnly ? row with { ContentType = "", Value = default, LeaseDigest = null } : row);
+        _items.Add(_request.KeysOnly ? RowSieve.WithoutValue(row) : row);
         _bytes += row.Key.Length + _items[^1].Value.Length;
     }
+
+    private sealed record Entry(byte[] Position, ReadOnlyMemory<byte> Key);
+
+    private sealed record Batch(List<Entry> Entries, byte[]? Resume);
 }

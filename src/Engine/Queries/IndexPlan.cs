@@ -1,93 +1,157 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
-using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Queries;
 
-/// <summary>The entries of an index among which a query finds each of its matches once. Pure.</summary>
-/// <param name="Index">The index.</param>
-/// <param name="Intervals">Ascending. Only a query without an order has more than one.</param>
-/// <param name="Narrowing">Two for each field with <c>eq</c>, and one for a further field with bounds.</param>
-internal sealed record IndexPlan(CatalogIndex Index, EntryInterval[] Intervals, int Narrowing)
+/// <summary>
+/// The entries of an index among which a query finds all its matches. A row can have several of them, but only one
+/// position, at which it counts. Pure.
+/// </summary>
+internal sealed class IndexPlan
 {
-    /// <summary>The plans of the indexes that fit, the best first.</summary>
+    /// <summary>A field whose values would give more intervals does not narrow the search.</summary>
+    private const int MaxIntervals = 4_096;
+
+    /// <summary>Each round of a page scans all lanes that it merges.</summary>
+    private const int MaxMergedLanes = 64;
+
+    private readonly EntryFields _stored;
+
+    /// <summary>With <see cref="IsOrdered"/>: the fields of the order, and the head of all positions.</summary>
+    private EntryFields? _order;
+    private byte[] _head = [];
+
+    private IndexPlan(ParsedQuery query, CatalogIndex index, EntryFields stored)
+    {
+        (Index, _stored) = (index, stored);
+        var (fields, equal) = (stored.Fields, 0);
+        List<byte[]> heads = [[IndexLayout.EntryMark]];
+        for (; equal < fields.Length && Narrow(isOfValues: true) is { } values; equal++)
+            heads = [.. heads.SelectMany(head => values.Select(byte[] (value) => [.. head, .. value.Start]))];
+
+        var hasStar = fields[0].Path.HasStar;
+        if (hasStar && equal > 0)
+            heads.Insert(0, [IndexLayout.EntryMark, IndexLayout.LongArray]);
+        var isExact = equal == fields.Length;
+        var bounds = isExact || hasStar ? null : Narrow(isOfValues: false);
+        Intervals = bounds is null
+            ? heads.ConvertAll(head => EntryInterval.Of(isExact ? [.. head, .. query.Request.Prefix] : head))
+            : [.. heads.SelectMany(head => bounds.Select(each => new EntryInterval([.. head, .. each.Start], [.. head, .. each.End])))];
+        Narrowing = (2 * equal) + (bounds is null ? 0 : 1);
+        PassesOtherKeys = !isExact && query.Request.Prefix.Length > index.Definition.Prefix.Length;
+        Stages = HasOrder(query.Order, equal) ? Merge(query.Order, heads) : null;
+
+        List<EntryInterval>? Narrow(bool isOfValues) =>
+            new FieldBounds(fields[equal], isOfValues).Of(query.Where) is { } found
+            && heads.Count * found.Count <= MaxIntervals
+                ? found
+                : null;
+    }
+
+    public CatalogIndex Index { get; }
+
+    public List<EntryInterval> Intervals { get; }
+
+    /// <summary>Two for each field with single values, and one for a further field with bounds.</summary>
+    public int Narrowing { get; }
+
+    /// <summary>Whether the intervals also have the entries of keys outside the query's prefix.</summary>
+    public bool PassesOtherKeys { get; }
+
+    /// <summary>Whether its positions have the order that the query asks for.</summary>
+    public bool IsOrdered => Stages is not null;
+
+    /// <inheritdoc cref="EntryFields.NeedsWideIndex"/>
+    public bool NeedsWideIndex => _stored.NeedsWideIndex;
+
+    /// <summary>The lanes by ascending positions. Those whose positions overlap come together.</summary>
+    public IEnumerable<List<EntryLane>> Lanes =>
+        Stages ?? Intervals.Select(each => new List<EntryLane> { new(each, StoredHead: [], Head: []) });
+
+    private List<List<EntryLane>>? Stages { get; }
+
+    /// <summary>The plans of the indexes that fit, the most promising first.</summary>
     public static List<IndexPlan> AllFor(ParsedQuery query, IEnumerable<CatalogIndex> indexes) =>
         [
             .. indexes
                 .Where(index => query.Request.AsOf.IsZero && query.Request.MayUse(index.Definition))
                 .Where(index => index.Layout.Covers(query.Request.Prefix, query.Request.Suffix))
-                .Select(index => Fit(query, index))
-                .OfType<IndexPlan>()
-                .OrderByDescending(plan => (plan.Narrowing, plan.Index.Definition.Prefix.Length)),
+                .SelectMany(index =>
+                    index
+                        .Layout.Variants.Where(variant => query.Reads(variant.Fields[0]))
+                        .Select(variant => new IndexPlan(query, index, variant))
+                )
+                .Where(plan => plan.IsOrdered || plan.Narrowing > 0)
+                .OrderByDescending(plan => (plan.IsOrdered, plan.Narrowing, plan.Index.Definition.Prefix.Length))
+                .DistinctBy(plan => plan.Index),
         ];
 
-    private static IndexPlan? Fit(ParsedQuery query, CatalogIndex index)
+    /// <summary>The position of a match.</summary>
+    public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        var (fields, equal) = (index.Layout.Fields, 0);
-        byte[] head = [IndexLayout.EntryMark];
-        for (
-            ;
-            equal < fields.Length && query.TestsOf(fields[equal]).Find(test => test.Kind == TestKind.Eq) is { } eq;
-            equal++
-        )
-            head = [.. head, .. eq.EntryKey];
-        if (query.Order is { } order && (equal < fields.Length - 1 || !order.Field.IsSameAs(fields[^1])))
-            return null;
+        var document = new Document(value, _stored.Fields[0].FollowsRefs);
+        if (_order is not null)
+            return _order.EntryOf(_head, key, document);
 
-        var prefix = query.Request.Prefix;
-        if (fields[0].Path.HasStar)
-            return equal == 0
-                ? null
-                : new(
-                    index,
-                    [
-                        EntryInterval.Of([IndexLayout.EntryMark, IndexLayout.LongArray, .. prefix]),
-                        EntryInterval.Of([.. head, .. prefix]),
-                    ],
-                    2
-                );
-        if (equal == fields.Length)
-            return new(index, [EntryInterval.Of([.. head, .. prefix])], 2 * equal);
-
-        var bounds = query.TestsOf(fields[equal]).FindAll(test => test.Kind is not (TestKind.Ne or TestKind.In));
-        var interval = bounds.Aggregate(EntryInterval.Of(head), (all, test) => all.Within(IntervalOf(head, test)));
-        var narrowing = (2 * equal) + Math.Min(1, bounds.Count);
-        return narrowing > 0 || query.Order is not null ? new(index, [interval], narrowing) : null;
+        // The entry of a long array can stand for elements of any dialect, so all stored entries count.
+        var entries = _stored.Fields[0].Path.HasStar && NeedsWideIndex ? Index.Layout.EntriesOf(key, value) : _stored.EntriesOf(key, document);
+        return entries is [var only] ? only
+            : EntryInterval.Intersect([.. entries.Select(entry => new EntryInterval(entry, [.. entry, 0]))], Intervals)
+                is [var first, ..] ? first.Start
+            : [];
     }
 
-    private static EntryInterval IntervalOf(byte[] head, FieldTest test)
+    /// <summary>Only the first field of an order can have another default than the index: a lane replaces a head.</summary>
+    private bool HasOrder(Ordering[] order, int equal)
     {
-        var key = test.EntryKey;
-        var (ofType, ofValue) = (EntryInterval.Of([.. head, key[0]]), EntryInterval.Of([.. head, .. key]));
-
-        // A long operand shares its entries with the values that begin alike, so those must be read.
-        var isExact = key.Length < QueryLimits.EntryFieldLength;
-        return test.Kind switch
+        var leading = _stored.Fields.Length - order.Length;
+        var fits = order is not [] && leading >= 0 && leading <= equal;
+        for (var i = 0; fits && i < order.Length; i++)
         {
-            TestKind.Lt when isExact => ofType with { End = ofValue.Start },
-            TestKind.Gt when isExact => ofType with { Start = ofValue.End },
-            TestKind.Lt or TestKind.Lte => ofType with { End = ofValue.End },
-            TestKind.Gt or TestKind.Gte => ofType with { Start = ofValue.Start },
-            _ => EntryInterval.Of([.. head, .. key[..^1]]),
-        };
+            var stored = _stored.Fields[leading + i];
+            fits =
+                order[i].Field.ReadsLike(stored)
+                && order[i].IsDescending == order[0].IsDescending
+                && ((i == 0 && _stored.Dialect != Dialect.Of040) || !FieldBounds.DifferingGaps(stored, order[i].Field).Any());
+        }
+
+        return fits;
     }
-}
 
-/// <summary>The entries from a start to before an end.</summary>
-internal readonly record struct EntryInterval(byte[] Start, byte[] End)
-{
-    public bool IsEmpty => Start.SequenceCompareTo(End) >= 0;
+    /// <summary>Null if too many lanes overlap.</summary>
+    private List<List<EntryLane>>? Merge(Ordering[] order, List<byte[]> heads)
+    {
+        var leading = _stored.Fields.Length - order.Length;
+        var (stored, asked) = (_stored.Fields[leading], order[0].Field);
+        var moves = FieldBounds
+            .DifferingGaps(stored, asked)
+            .Select(gap => (From: stored.KeyOfMissing(gap), To: asked.KeyOfMissing(gap)))
+            .DistinctBy(byte[] (move) => [.. move.From, .. move.To], ByteOrder.Instance)
+            .ToList();
+        _head = heads is [var lowest, ..] ? lowest[..IndexLayout.LengthOf(lowest, leading)] : [];
+        var lanes = new List<EntryLane>();
+        foreach (var interval in Intervals)
+        {
+            var head = interval.Start[..IndexLayout.LengthOf(interval.Start, leading)];
+            lanes.Add(EntryLane.Of(interval, head, _head));
+            foreach (var (from, to) in moves)
+            {
+                if (interval.Within(EntryInterval.Of([.. head, .. from])) is { IsEmpty: false } missing)
+                    lanes.Add(EntryLane.Of(missing, [.. head, .. from], [.. _head, .. to]));
+            }
+        }
 
-    public static EntryInterval Of(byte[] prefix) => new(prefix, ScanQuery.EndOfPrefix(prefix)!.Value.ToArray());
+        var stages = new List<List<EntryLane>>();
+        foreach (var lane in lanes.OrderBy(lane => lane.Positions.Start, ByteOrder.Instance))
+        {
+            if (stages is [] || stages[^1].TrueForAll(each => each.Positions.Within(lane.Positions).IsEmpty))
+                stages.Add([]);
+            if (stages[^1].Count == MaxMergedLanes)
+                return null;
+            stages[^1].Add(lane);
+        }
 
-    public EntryInterval Within(EntryInterval other) =>
-        new(
-            Start.SequenceCompareTo(other.Start) > 0 ? Start : other.Start,
-            End.SequenceCompareTo(other.End) < 0 ? End : other.End
-        );
-
-    /// <summary>What a scan has left at its resume key.</summary>
-    public EntryInterval From(byte[] resumeKey, bool isReverse) =>
-        Within(isReverse ? this with { End = resumeKey } : this with { Start = resumeKey });
+        _order = new(Array.ConvertAll(order, each => each.Field));
+        return stages;
+    }
 }

@@ -2,48 +2,87 @@ using System.Buffers.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using GrainDb.Engine.Filters;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Queries;
 
-/// <summary>A query whose condition and order are valid.</summary>
-internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering? Order)
+/// <summary>A query whose parts are valid.</summary>
+internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering[] Order, bool IsOf040)
 {
+    /// <summary>What it wants of rows that come in no order. One position more tells where the next page begins.</summary>
+    public ValueFilter Filter =>
+        new(Request.Suffix, Request.Where, Request.CountOnly || Order is not [], QueryLimits.MaxExaminedKeys)
+        {
+            IsAfter040 = !IsOf040,
+            Order = Request.OrderBy is { } order ? new(order, Request.From?.ResumeKey, Request.Limit + 1) : null,
+            GroupBy = Request.GroupBy,
+            Sum = Request.Sum,
+        };
+
+    /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
+    public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
+
+    /// <param name="request">The query.</param>
+    /// <param name="hasOldNodes">If so, a query that 0.4.0 knows keeps its meaning, because any node can continue it.</param>
     /// <exception cref="GrainDbException">It is wrong.</exception>
-    public static ParsedQuery Of(QueryRequest request) =>
-        request.OrderBy is not null && (request.CountOnly || !request.AsOf.IsZero)
-            ? throw new GrainDbException(
-                Failure.NotApplied(ErrorCode.InvalidRequest, "$.orderBy cannot be combined with count or asOf.")
-            )
-            : new(request, QueryParser.ReadWhere(request.Where), QueryParser.ReadOrder(request.OrderBy));
-
-    /// <summary>The tests of a field that every match passes.</summary>
-    public List<FieldTest> TestsOf(Field field) =>
-        [.. Where.Required.Where(each => each.Field.IsSameAs(field)).SelectMany(each => each.Tests)];
-
-    /// <summary>The refusal of an order that no index has. It ends with a definition that would fit.</summary>
-    public Failure NeedsIndex()
+    public static ParsedQuery Of(QueryRequest request, bool hasOldNodes = false)
     {
-        var fields = new List<Field> { Order!.Field };
+        if (request.OrderBy is not null && request.CountOnly)
+            throw new GrainDbException(
+                Failure.NotApplied(ErrorCode.InvalidRequest, "$.orderBy cannot be combined with count, groupBy or sum.")
+            );
+        var isOf040 = request.From?.IsOf040 ?? hasOldNodes;
+        return (isOf040 ? Read(Dialect.Of040) : null) ?? Read(Dialect.None)!;
+
+        ParsedQuery? Read(Dialect dialect)
+        {
+            var parser = new QueryParser(dialect);
+            var query = new ParsedQuery(request, parser.ReadCondition(request.Where), parser.ReadOrder(request.OrderBy), dialect == Dialect.Of040);
+            _ = parser.ReadGroupBy(request.GroupBy);
+            _ = parser.ReadSum(request.Sum);
+            return query.IsOf040 && parser.HasNews ? null : query;
+        }
+    }
+
+    public bool Reads(Field field) => Array.Exists(Where.Fields, field.ReadsLike) || (Order is [var first, ..] && field.ReadsLike(first.Field));
+
+    /// <summary>The refusal of an order with too many keys. It ends with a definition that fits, if one can.</summary>
+    public Failure NeedsIndex(KeyspaceDescriptor keyspace) =>
+        Failure.NotApplied(
+            ErrorCode.IndexNeeded,
+            $"orderBy needs an index for more than {QueryLimits.MaxExaminedKeys} keys. {Advise(keyspace)}"
+        );
+
+    private string Advise(KeyspaceDescriptor keyspace)
+    {
+        if (!Request.AsOf.IsZero)
+            return "No index has the past. Leave out asOf, or use a longer prefix.";
+        if (IndexRows.FindInnerRule(keyspace, Request.Prefix) is not null)
+            return "No index can span several rules of the regions. Use a prefix that lies under one.";
+        if (Order.Length > QueryLimits.MaxIndexFields || Order.DistinctBy(each => each.IsDescending).Skip(1).Any())
+            return $"An index orders by up to {QueryLimits.MaxIndexFields} fields in one direction. "
+                + "Order so, or add a condition that an index narrows.";
+        var fields = Order.Select(each => each.Field).ToList();
         foreach (var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind == TestKind.Eq)))
         {
             if (
                 fields.Count < QueryLimits.MaxIndexFields
                 && !each.Field.Path.HasStar
-                && !fields.Exists(each.Field.IsSameAs)
+                && !fields.Exists(each.Field.ReadsLike)
+&& each.Field.Path.Dialect == Order[0].Field.Path.Dialect
             )
-                fields.Insert(fields.Count - 1, each.Field);
+                fields.Insert(fields.Count - Order.Length, each.Field);
         }
 
         var prefix = Utf8.IsValid(Request.Prefix)
             ? Member("prefix", Request.Prefix)
             : Member("prefix64", Base64Url.EncodeToUtf8(Request.Prefix));
-        return Failure.NotApplied(
-            ErrorCode.IndexNeeded,
-            $"orderBy needs an index. Create one with PUT /v1/keyspaces/{Request.Keyspace}/indexes/NAME and "
-                + $"{{{prefix}{Member("suffix", Request.Suffix)}\"fields\":{IndexLayout.Format(fields)}}}"
-        );
+        return $"Create one with PUT /v1/keyspaces/{Request.Keyspace}/indexes/NAME and "
+                + $"{{{prefix}{Member("suffix", Request.Suffix)}\"fields\":{IndexLayout.Format(fields)}}}";
 
         static string Member(string name, byte[] text) =>
             text is [] ? "" : $"\"{name}\":\"{JsonEncodedText.Encode(text)}\",";

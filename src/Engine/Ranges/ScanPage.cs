@@ -60,6 +60,8 @@ internal sealed class ScanPage
 
     private bool IsFull => Items.Count >= Request.Limit || BytesLeft <= 0 || _sieve is { IsSpent: true };
 
+    public DigestRow[]? ToDigest() => _sieve?.ToDigest();
+
     public List<MvccRow> BeginSlice(int rows)
     {
         _slice.Clear();
@@ -107,16 +109,12 @@ internal sealed class ScanPage
             Items.EnsureCapacity(Items.Count + _slice.Count);
         foreach (var row in _slice)
         {
-            if (IsFull)
+            if (IsFull || !TryAdd(row))
             {
                 // The rest of the slice belongs to the next page.
                 ResumeKey = Request.Reverse ? KeyAfter(row.Key) : row.Key.ToArray();
                 return false;
             }
-
-            var passes = Passes(row.Key);
-            if (_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes)
-                Take(row);
         }
 
         if (resumeKey is null)
@@ -132,6 +130,14 @@ internal sealed class ScanPage
             Start = resumeKey;
 
         return !IsFull && _examined < MaxExaminedVersions;
+    }
+
+    private bool TryAdd(MvccRow row)
+    {
+        var passes = Passes(row.Key);
+        if (_sieve?.Takes(row, RoutingKey.ToUserKey(_partitioning, row.Key.Span), passes) ?? passes)
+            Take(row);
+        return _sieve is not { HasRefused: true };
     }
 
     private void Take(MvccRow row)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Sagas;
 
@@ -8,8 +9,8 @@ namespace GrainDb.Engine.Sagas;
 /// <para>
 /// Releases up to 0.2.0 take all that stands between two dots for one name. Their sagas keep that reading, because a
 /// participant refuses a call whose input differs from the first. Other sagas have
-/// <see cref="SagaState.HasExtendedPaths"/>: indexes, and steps and signals with a dot in their name. That reading only
-/// finds values where the plain one finds none.
+/// <see cref="SagaState.HasExtendedPaths"/>: indexes, quoted names, and steps and signals with a dot in their name.
+/// That reading only finds values where the plain one finds none.
 /// </para>
 /// </summary>
 internal sealed class SagaPath
@@ -23,21 +24,31 @@ internal sealed class SagaPath
     /// <summary>What stands between the dots. The first segment is the root.</summary>
     private readonly Segment[] _segments;
 
-    private SagaPath(string text)
-    {
-        _text = text;
-        _segments = Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse);
-    }
+    /// <summary>Of a path with quoted names: how releases up to 0.4.0 read it. That reading comes first.</summary>
+    private readonly SagaPath? _unquoted;
+
+    private SagaPath(string text, Segment[] segments, SagaPath? unquoted) => (_text, _segments, _unquoted) = (text, segments, unquoted);
+
+    public bool HasQuotes => _unquoted is not null;
 
     private Segment Root => _segments[0];
 
     /// <summary>Returns the path that a string of a template stands for; null if it is a text.</summary>
-    public static SagaPath? Of(string text) => text.StartsWith(Prefix, StringComparison.Ordinal) ? new(text) : null;
+    public static SagaPath? Of(string text)
+    {
+        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
+            return null;
+        var plain = new SagaPath(text, Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse), unquoted: null);
+        return text.Contains("[\"", StringComparison.Ordinal) && ReadSteps(text) is { } steps
+            ? new(text, [.. Segment.Of(steps)], plain)
+            : plain;
+    }
 
     /// <summary>Returns why no saga can use the path; null if one can. It accepts all stored paths.</summary>
     public string? FindProblem(IReadOnlySet<string> earlierSteps) =>
         _segments switch
         {
+            _ when _unquoted is not null && _unquoted.FindProblem(earlierSteps) is null => null,
             [{ Text: "id" }] or [{ Name: "input" }, ..] or [{ Text: Signals }, _, ..] => null,
             [{ Text: Steps }, var step, ..] => Sources().Any(source => earlierSteps.Contains(source.Name))
                 ? null
@@ -48,8 +59,8 @@ internal sealed class SagaPath
     /// <summary>Returns why the path cannot give what its author means; null if it can.</summary>
     public string? FindUnsupported()
     {
-        if (!Array.TrueForAll(_segments, segment => segment.IsSupported))
-            return $"'{_text}' is not supported; a path has only .member and [n], with a whole number n from 0";
+        if (ReadSteps(_text) is null)
+            return $"'{_text}' is not supported; a path has only .member, [\"any name\"] and [n], with n from 0";
         return
             _segments is [{ Text: Signals }, var signal, ..]
             && !SagaDefinition.IsName(signal.Name, SagaLimits.MaxNameLength)
@@ -75,12 +86,27 @@ internal sealed class SagaPath
     public JsonElement Resolve(SagaState saga) =>
         Root switch
         {
+            _ when _unquoted?.Resolve(saga) is { } earlier && (earlier.ValueKind != JsonValueKind.Undefined || !saga.HasExtendedPaths) => earlier,
             { Text: "id" } => Below(JsonSerializer.SerializeToElement(saga.Id, SagaJson.Options), 0, saga),
             { Name: "input" } => Below(saga.Input, 0, saga),
             { Text: Steps } => BelowSource(saga.OutputOf, saga),
             { Text: Signals } => BelowSource(saga.PayloadOf, saga),
             _ => default,
         };
+
+    /// <summary>Null unless it is the path of a single value.</summary>
+    private static List<PathStep>? ReadSteps(string text)
+    {
+        try
+        {
+            var steps = PathSyntax.Read(text, isStored: false).ToList();
+            return steps.Contains(PathStep.Star) ? null : steps;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>The steps or signals that the path can mean, the shortest first, and where each ends.</summary>
     private IEnumerable<(string Name, int Last)> Sources()
@@ -132,13 +158,16 @@ internal sealed class SagaPath
     /// <summary>A name with its indexes, such as <c>rows[2][0]</c>. Any other text is a name as a whole.</summary>
     private sealed record Segment(string Text, string Name, int[] Indexes)
     {
-        /// <summary>
-        /// False for what JSONPath and its dialects read as a descent, wildcard, selector, filter, function, quotation
-        /// or escape.
-        /// </summary>
-        public bool IsSupported =>
-            Name is not ("" or "*" or ['\'' or '"' or '?' or '(', ..] or [.., '\\'] or [.., '(', ')'])
-            && !Name.AsSpan().ContainsAny('[', ']');
+        public static IEnumerable<Segment> Of(List<PathStep> steps)
+        {
+            for (var at = 0; at < steps.Count; )
+            {
+                var name = steps[at++].Name!;
+                int[] indexes = [.. steps.Skip(at).TakeWhile(step => step.Name is null).Select(step => step.Position)];
+                yield return new(name + string.Concat(indexes.Select(index => $"[{index}]")), name, indexes);
+                at += indexes.Length;
+            }
+        }
 
         public static Segment Parse(string text)
         {

@@ -195,6 +195,10 @@ public sealed record ScanResult : IFailable<ScanResult>
     [Id(8)]
     public QueryFigures Figures { get; init; }
 
+    /// <summary>Of a scan for a query that sorts, groups or adds: what stands for its matches.</summary>
+    [Id(9)]
+    public DigestRow[]? Digest { get; init; }
+
     /// <summary>A failed scan.</summary>
     public static ScanResult Failed(Failure failure) => new() { Failure = failure };
 }

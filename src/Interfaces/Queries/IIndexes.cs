@@ -8,6 +8,9 @@ internal interface IIndexes
     /// <returns>The definition as it is stored; null if the same one existed.</returns>
     Task<IndexDefinition?> CreateAsync(string keyspace, IndexDefinition index, CancellationToken cancellationToken);
 
+    /// <summary>Whether a request for an index would only repeat the definition of one that exists.</summary>
+    bool Repeats(IndexDefinition requested, IndexDefinition existing) => false;
+
     /// <summary>Describes the chosen indexes of a keyspace, in the order of their names.</summary>
     Task<IndexStatus[]> ListAsync(
         string keyspace,

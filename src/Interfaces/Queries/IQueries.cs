@@ -24,10 +24,17 @@ internal sealed record QueryRequest(string Keyspace)
     /// <summary>The order as JSON; null for none.</summary>
     public byte[]? OrderBy { get; init; }
 
+    /// <summary>A field as JSON; null for no groups.</summary>
+    public byte[]? GroupBy { get; init; }
+
+    /// <summary>A field as JSON; null for no sum.</summary>
+    public byte[]? Sum { get; init; }
+
     public int Limit { get; init; } = KeyLimits.DefaultScanLimit;
 
     public bool KeysOnly { get; init; }
 
+    /// <summary>Whether it wants no rows. Always so with groups or a sum.</summary>
     public bool CountOnly { get; init; }
 
     /// <summary>Zero for the present.</summary>
@@ -44,13 +51,27 @@ internal sealed record QueryRequest(string Keyspace)
 
 /// <summary>Where the next page begins.</summary>
 /// <param name="ReadTimestamp">The snapshot of all pages.</param>
-/// <param name="ResumeKey">A routing key, or an entry of the index.</param>
+/// <param name="ResumeKey">A routing key, or a position in the index or the order.</param>
 /// <param name="Index">The id of the index's entries; empty if the query scans.</param>
 /// <param name="EntriesAt">When the entries were those of the snapshot.</param>
-internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, Guid Index, Timestamp EntriesAt);
+internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, Guid Index, Timestamp EntriesAt)
+{
+    /// <summary>Whether the query began beside nodes of 0.4.0, and so reads values as they do.</summary>
+    public bool IsOf040 { get; init; }
+
+    /// <summary>Whether each page sorts the matches, because no index has their order.</summary>
+    public bool IsSorted { get; init; }
+}
 
 /// <summary>A page of a query.</summary>
 /// <param name="Page">Its rows and figures.</param>
 /// <param name="Next">Null on the last page.</param>
 /// <param name="Index">The name of the index; null if it scanned.</param>
-internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string? Index);
+internal sealed record QueryResult(ScanResult Page, QueryPosition? Next, string? Index)
+{
+    /// <summary>With groups or a sum. A sum without groups has at most one, whose value is null.</summary>
+    public IReadOnlyList<QueryGroup> Groups { get; init; } = [];
+}
+
+/// <summary>The matches of a page that have one value, which is JSON. Equal values have the same text.</summary>
+internal sealed record QueryGroup(string Value, Totals Totals);

@@ -37,6 +37,10 @@ public sealed record IndexProgress : IFailable<IndexProgress>
     [Id(5)]
     public string? Problem { get; init; }
 
+    /// <summary>Whether all keys have their entries for typed queries, which release 0.4.0 did not write.</summary>
+    [Id(6)]
+    public bool IsWide { get; init; }
+
     /// <summary>A failed request.</summary>
     public static IndexProgress Failed(Failure failure) => new() { Failure = failure };
 

@@ -7,7 +7,7 @@ internal static class QueryLimits
 
     public const int MaxConditions = 64;
 
-    /// <summary>How deep <c>and</c>, <c>or</c> and <c>not</c> nest.</summary>
+    /// <summary>How deep <c>and</c>, <c>or</c>, <c>not</c> and <c>any</c> nest.</summary>
     public const int MaxLevels = 16;
 
     /// <summary>The members and positions of one path.</summary>
@@ -18,6 +18,15 @@ internal static class QueryLimits
 
     /// <summary>A page ends after so many keys, however few of them match.</summary>
     public const int MaxExaminedKeys = 100_000;
+
+    /// <summary>The operand of <c>contains</c>. A search can compare it at every byte of a value.</summary>
+    public const int MaxSearchedBytes = 1024;
+
+    /// <summary>A cursor has a sort key for each.</summary>
+    public const int MaxOrderFields = 8;
+
+    /// <summary>A page ends before one more.</summary>
+    public const int MaxGroups = 1_000;
 
     /// <summary>The indexes of one keyspace.</summary>
     public const int MaxIndexes = 64;

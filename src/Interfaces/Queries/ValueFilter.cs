@@ -11,7 +11,24 @@ public sealed record ValueFilter(
     [property: Id(1)] byte[]? Where,
     [property: Id(2)] bool CountOnly,
     [property: Id(3)] int MaxKeys
-);
+)
+{
+    /// <summary>False if its fields read values as release 0.4.0 does.</summary>
+    [Id(4)]
+    public bool IsAfter040 { get; init; }
+
+    /// <summary>Asks for a digest with the first positions of an order.</summary>
+    [Id(5)]
+    public OrderWindow? Order { get; init; }
+
+    /// <summary>Asks for a digest with the groups of this field, which is JSON.</summary>
+    [Id(6)]
+    public byte[]? GroupBy { get; init; }
+
+    /// <summary>Asks for a digest with the sums of this field, which is JSON.</summary>
+    [Id(7)]
+    public byte[]? Sum { get; init; }
+}
 
 /// <summary>The work of one page of a query.</summary>
 /// <param name="Keys">The keys that it passed.</param>
@@ -24,6 +41,10 @@ public readonly record struct QueryFigures(
     [property: Id(2)] int Matched
 )
 {
+    /// <summary>The values that it read and that are no JSON.</summary>
+    [Id(3)]
+    public int PassedOver { get; init; }
+
     internal QueryFigures Plus(QueryFigures other) =>
-        new(Keys + other.Keys, Examined + other.Examined, Matched + other.Matched);
+        new(Keys + other.Keys, Examined + other.Examined, Matched + other.Matched) { PassedOver = PassedOver + other.PassedOver };
 }

@@ -49,7 +49,7 @@ internal static class ProviderServices
         Add<IGrainStorage>(Get<GrainDbGrainStorage>);
         Add<IGrainStateMigration>(Get<StateMigration>);
         Add<IGrainStateHistory>(host => new StateHistory(Get<StateFormat>(host)));
-        Add<IGrainStateQueries>(host => new StateQueries(Get<StateFormat>(host), host));
+        Add<IGrainStateQueries>(host => new StateQueries(Get<StateFormat>(host), host, name));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Get<GrainDbGrainStorage>);
         if (name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME)
             services

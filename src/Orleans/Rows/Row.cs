@@ -11,6 +11,13 @@ internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot)
 
     /// <summary>Of a query that counts.</summary>
     public long Count { get; init; }
+
+    public string? Index { get; init; }
+
+    public long Examined { get; init; }
+
+    /// <summary>Of a query that groups or adds. Each value is JSON.</summary>
+    public IReadOnlyList<(string Value, long Count, decimal Sum)> Groups { get; init; } = [];
 }
 
 /// <param name="Keyspace">The keyspace.</param>

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using GrainDb.Shared.Queries;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
+using Orleans.Serialization;
 
 namespace GrainDb.Providers.Storage;
 
@@ -14,6 +15,24 @@ namespace GrainDb.Providers.Storage;
 internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings, JsonProperty? place)
     : ValueShape(type)
 {
+    private StoredItems? _items;
+
+    public override bool IgnoresCase => true;
+
+    public override bool HasRefs => true;
+
+    public override string[] IdParts => field ??= Converter switch
+    {
+        GrainIdConverter => [".Key", ".Type"],
+        GrainReferenceJsonConverter => [".Id.Key", ".Id.Type"],
+        _ => [],
+    };
+
+    public override IEnumerable<(string Name, Type Type)> Arguments =>
+        Contract is JsonObjectContract contract
+            ? contract.Properties.Where(each => IsArgument(contract, each)).Select(each => (each.PropertyName!, each.PropertyType!))
+            : [];
+
     /// <summary>A serializer remembers the objects that it has written, so each use gets its own.</summary>
     private JsonSerializer Serializer
     {
@@ -25,34 +44,22 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
         }
     }
 
-    /// <summary>Otherwise the class of each list decides whether an object with its type is around it.</summary>
-    private bool HasOneForm =>
-        place?.IsReference is null && !(Plain.IsInterface && Serializer.TypeNameHandling == TypeNameHandling.Auto);
+    private JsonConverter? Converter => place?.Converter ?? Serializer.Converters.FirstOrDefault(converter => converter.CanConvert(Plain));
 
     /// <summary>Null if a converter decides the form.</summary>
     private JsonContract? Contract =>
-        place?.Converter is null
-        && !Serializer.Converters.Any(converter => converter.CanConvert(Plain))
+        Converter is null
         && Serializer.ContractResolver.ResolveContract(Plain) is { Converter: null } contract
             ? contract
             : null;
 
-    public override NamedMember? FindMember(MemberInfo member) =>
-        (Contract as JsonObjectContract)?.Properties.FirstOrDefault(each => each.UnderlyingName == member.Name)
-            is { Ignored: false, Readable: true } found
-            ? new(
-                found.PropertyName!,
-                new NewtonsoftShape(found.PropertyType!, settings, found),
-                MayBeLeftOut: true,
-                found.Writable ? found.ValueProvider!.GetValue : null
-            )
-            : null;
-
-    public override ValueShape? FindElements() =>
-        Contract is JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } element } list
-        && HasOneForm
-            ? new NewtonsoftShape(element, settings, new() { Converter = place?.ItemConverter ?? list.ItemConverter })
-            : null;
+    public override StoredItems? FindItems() =>
+        _items ??= Contract switch
+        {
+            JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } element } list => new(ShapeOfItems(element, list), Keys: null),
+            JsonDictionaryContract { DictionaryKeyType: { } key, DictionaryValueType: { } value } pairs => new(ShapeOfItems(value, pairs), key),
+            _ => null,
+        };
 
     public override JsonNode? Write(object value)
     {
@@ -68,5 +75,44 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
         return JsonNode.Parse(text.ToString());
     }
 
-    protected override object? Read(string json) => JsonConvert.DeserializeObject(json, Declared, settings);
+    public override object? Read(string json)
+    {
+        var serializer = Serializer;
+        using var reader = new JsonTextReader(new StringReader(json));
+        if (place?.Converter is { CanRead: true } converter)
+            return reader.Read() ? converter.ReadJson(reader, Declared, existingValue: null, serializer) : null;
+
+        // The serializer reports a missing required member after it has created the object.
+        serializer.Error += (_, error) => error.ErrorContext.Handled = error.CurrentObject is not null && reader.TokenType == JsonToken.EndObject;
+        return serializer.Deserialize(reader, Concrete);
+    }
+
+    protected override NamedMember? Describe(MemberInfo member)
+    {
+        if (Converter is GrainIdConverter && member is PropertyInfo { Name: "Key" or "Type" } part)
+            return new(part.Name, new PartShape(part.PropertyType, value => value.ToString()), Get: null, LeftOut: null);
+        if (
+            Contract is not JsonObjectContract contract
+            || contract.Properties.FirstOrDefault(each => each.UnderlyingName == member.Name)
+                is not { Ignored: false, Readable: true, PropertyName: { } name, PropertyType: { } declared } found
+        )
+            return null;
+
+        // Without a setter, a read fills the object that the getter returns.
+        var isRead = found.Writable || IsArgument(contract, found) || !(declared.IsValueType || declared == typeof(string));
+        var isRequired = found.Required is Required.Always or Required.AllowNull;
+        return new(
+            name,
+            new NewtonsoftShape(declared, settings, found),
+            isRead && !isRequired ? found.ValueProvider!.GetValue : null,
+            isRequired ? null : Expressions.DefaultOf(declared)
+        )
+        {
+            HasTwin = contract.Properties.Any(each => each != found && !each.Ignored && name.Equals(each.PropertyName, StringComparison.OrdinalIgnoreCase)),
+        };
+    }
+
+    private static bool IsArgument(JsonObjectContract contract, JsonProperty member) => contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null;
+
+    private NewtonsoftShape ShapeOfItems(Type item, JsonContainerContract collection) => new(item, settings, new() { Converter = place?.ItemConverter ?? collection.ItemConverter });
 }

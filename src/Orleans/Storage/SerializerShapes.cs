@@ -23,7 +23,7 @@ internal static class SerializerShapes
                 return new NewtonsoftShape(type, settings, place: null);
             case JsonSerializerOptions options:
                 options.MakeReadOnly(populateMissingResolver: true); // as its first use does
-                return new SystemJsonShape(options.GetTypeInfo(type), mayLackAny: true);
+                return SystemJsonShape.Of(options.GetTypeInfo(type));
             case IOptions<object> wrapped:
                 return Find(wrapped.Value, type, depth);
             default:

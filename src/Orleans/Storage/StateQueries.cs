@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Linq.Expressions;
 using System.Security.Cryptography;
 using System.Text;
@@ -5,19 +6,28 @@ using GrainDb.Providers.Rows;
 using GrainDb.Shared.Queries;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
+using Orleans.Providers;
 using Orleans.Serialization.Serializers;
 
 namespace GrainDb.Providers.Storage;
 
-internal sealed class StateQueries(StateFormat states, IServiceProvider services) : IGrainStateQueries
+internal sealed class StateQueries(StateFormat states, IServiceProvider services, string storage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME) : IGrainStateQueries
 {
+    private readonly ConcurrentDictionary<Type, ValueShape?> _shapes = new();
+    private readonly ConcurrentDictionary<GrainType, DeclaredState[]> _declared = new();
+
     public StateQuery<TState> Query<TGrain, TState>(string stateName)
         where TGrain : IAddressable
     {
         var type = GrainTypeOf<TGrain>();
         return new(
-            new(KeysOf(type, stateName), states.ShapeOf<TState>(), (text, cancellationToken) =>
-                ReadAsync<TState>(type, text, cancellationToken)
+            new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), async (text, cancellationToken) =>
+            {
+                var page = await ReadAsync<TState>(type, text, cancellationToken);
+                if (text.Cursor is null && page is { Items: [], Examined: 0, Index: null })
+                    await RefuseMisspeltAsync<TState>(type, stateName, cancellationToken);
+                return page;
+            }
             )
         );
     }
@@ -31,7 +41,7 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
         where TGrain : IAddressable =>
         states.Table.BuildIndexAsync(
             IndexName(name),
-            KeysOf(GrainTypeOf<TGrain>(), stateName).ToIndex(fields, states.ShapeOf<TState>()),
+            KeysOf<TState>(GrainTypeOf<TGrain>(), stateName).ToIndex(fields, ShapeOf<TState>()),
             cancellationToken
         );
 
@@ -58,8 +68,7 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
             text.CountOnly ? [] : rows.ConvertAll(ToState),
             states.IsJson ? page.Count : rows.Count,
             page.Cursor,
-            page.Snapshot
-        );
+            page.Snapshot) { Index = page.Index, Examined = states.IsJson ? page.Examined : rows.Count, Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, Skipped: 0))] };
 
         StoredState<TState> ToState(Row row) =>
             new()
@@ -71,6 +80,31 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
                 ETag = row.Version,
             };
     }
+
+    /// <summary>Rows can have a former name. So a name is only wrong if none has it, and a like state has rows.</summary>
+    private async Task RefuseMisspeltAsync<TState>(GrainType type, string stateName, CancellationToken cancellationToken)
+    {
+        var declared = StatesOf(type);
+        if (
+            !Array.Exists(declared, each => each.Name == stateName)
+            && Array.Find(declared, each => each.Storage == storage && each.IsStoredAs(typeof(TState))) is { } like
+            && await HasRowsAsync(like.Name)
+            && !await HasRowsAsync(stateName)
+        )
+            throw new ArgumentException(
+                $"Grains of the type {type} have no state '{stateName}'. Their {like.StoredType} is '{like.Name}'.",
+                nameof(stateName));
+
+        async Task<bool> HasRowsAsync(string name) =>
+            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) => ReadAsync<TState>(type, text, token)).CountAsync(cancellationToken) > 0;
+    }
+
+    private ValueShape? ShapeOf<TState>() => _shapes.GetOrAdd(typeof(TState), static (_, format) => format.ShapeOf<TState>(), states);
+
+    /// <summary>Empty if this silo does not have the class, or if the class makes its states by a factory.</summary>
+    private DeclaredState[] StatesOf(GrainType type) =>
+        _declared.GetOrAdd(type, static (key, host) =>
+            host.GetService<GrainClassMap>() is { } classes && classes.TryGetGrainClass(key, out var grain) ? [.. DeclaredState.AllOf(grain)] : [], services);
 
     private TState Decode<TState>(Row row)
     {
@@ -88,9 +122,15 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
         }
     }
 
-    private QueryText KeysOf(GrainType type, string stateName)
+    private QueryText KeysOf<TState>(GrainType type, string stateName)
     {
         ArgumentNullException.ThrowIfNull(stateName);
+        var named = Array.FindAll(StatesOf(type), each => each.Name == stateName);
+        if (named is [var first, ..] && !Array.Exists(named, each => each.Storage == storage && each.IsStoredAs(typeof(TState))))
+            throw new ArgumentException(
+                $"Grains of the type {type} keep the state '{stateName}' as {first.StoredType} in the storage "
+                    + $"'{first.Storage}'. Query that type, with the IGrainStateQueries that has this storage's key.",
+                nameof(stateName));
         return new(
             Encoding.UTF8.GetBytes($"{states.Table.Root}{RowKey.Part(type.AsSpan())}/"),
             $"/{RowKey.Part(stateName)}"

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Linq.Expressions;
 using System.Reflection;
 
@@ -6,6 +7,46 @@ namespace GrainDb.Shared.Queries;
 /// <summary>Looks into expression trees, and evaluates their parts that do not depend on a stored value.</summary>
 internal static class Expressions
 {
+    public const string Instead = "store the result as a member and query that, or filter the matches in C#";
+
+    public static bool IsOfFramework(Type? type) => type?.Namespace?.Split('.')[0] == "System";
+
+    /// <summary>Whether it only reads a parameter, a member or an item.</summary>
+    public static bool IsAccess(Expression expression) =>
+        expression is ParameterExpression or MemberExpression or { NodeType: ExpressionType.ArrayIndex } or MethodCallExpression { Method.Name: "get_Item" };
+
+    public static Expression[] OperandsOf(MethodCallExpression call) => [.. call.Arguments.Prepend(call.Object).OfType<Expression>()];
+
+    public static Expression Replace(Expression whole, ParameterExpression parameter, Expression by) => new Replacement(parameter, by).Visit(whole);
+
+    public static Expression IsEqual(Expression item, object? value, bool ignoresCase) =>
+        ignoresCase
+            ? Expression.Call(new Func<string, string, StringComparison, bool>(string.Equals).Method, item, Expression.Constant(value, typeof(string)), Expression.Constant(StringComparison.OrdinalIgnoreCase))
+            : Expression.Call(new Func<object, object, bool>(Equals).Method, Expression.Convert(item, typeof(object)), Expression.Constant(value, typeof(object)));
+
+    public static object? Get(MemberInfo member, object owner) => member is FieldInfo known ? known.GetValue(owner) : ((PropertyInfo)member).GetValue(owner);
+
+    /// <summary>A property of a pair or a collection; null if it has none of this name.</summary>
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicProperties, typeof(KeyValuePair<,>))]
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicProperties, typeof(HashSet<>))]
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicProperties, typeof(Dictionary<,>))]
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The attributes above keep the properties.")]
+    public static object? PropertyOf(object? owner, string name) => owner?.GetType().GetProperty(name)?.GetValue(owner);
+
+    public static object? ComparerOf(object? collection) =>
+        collection is HashSet<string> set ? set.Comparer : PropertyOf(collection, "Comparer") ?? PropertyOf(collection, "KeyComparer");
+
+    /// <summary>Takes a comparer or a <see cref="StringComparison"/>, or null for the usual one.</summary>
+    public static bool IgnoresCase(object? comparison, Expression source) =>
+        comparison switch
+        {
+            null or StringComparison.Ordinal => false,
+            StringComparison.OrdinalIgnoreCase => true,
+            IEqualityComparer<string?> known when StringComparer.IsWellKnownOrdinalComparer(known, out var ignores) => ignores,
+            _ when comparison.GetType() is { Namespace: "System.Collections.Generic", BaseType.Name: "EqualityComparer`1" or "Comparer`1", Name: not ("DelegateEqualityComparer`1" or "ComparisonComparer`1") } => false,
+            _ => throw Refuse(source, "the database has no cultures or comparers; use Ordinal or OrdinalIgnoreCase"),
+        };
+
     public static bool Uses(Expression expression, IEnumerable<ParameterExpression> parameters) =>
         Search.Finds(expression, part => parameters.Contains(part));
 
@@ -55,6 +96,16 @@ internal static class Expressions
     public static NotSupportedException Refuse(Expression part, string why) =>
         new($"A query cannot use {part}: {why}.");
 
+    public static NotSupportedException Unknown(Expression part) =>
+        Refuse(part, part switch
+        {
+            { NodeType: ExpressionType.Coalesce or ExpressionType.Conditional } => "write its cases with ==, && and ||",
+            { NodeType: ExpressionType.Convert } => "the conversion can change the value; convert the other side",
+            MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } => $"use Any, All or an indexer, or {Instead}",
+            _ => "it compares members with values, and has Equals, StartsWith, EndsWith, Contains, Any, All and Count; "
+                + Instead,
+        });
+
     private static bool Keeps(Type from, Type to)
     {
         (from, to) = (Nullable.GetUnderlyingType(from) ?? from, Nullable.GetUnderlyingType(to) ?? to);
@@ -77,6 +128,11 @@ internal static class Expressions
                 (>= TypeCode.SByte and <= TypeCode.UInt64, <= TypeCode.Decimal) => source <= target && !to.IsEnum,
                 _ => (source, target) == (TypeCode.Single, TypeCode.Double),
             };
+    }
+
+    private sealed class Replacement(ParameterExpression parameter, Expression by) : ExpressionVisitor
+    {
+        protected override Expression VisitParameter(ParameterExpression node) => node == parameter ? by : node;
     }
 
     private sealed class Search(Func<Expression, bool> isWanted) : ExpressionVisitor

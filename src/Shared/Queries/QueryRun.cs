@@ -18,22 +18,25 @@ internal sealed class QueryRun<TItem>(
     private const int PageSize = 1000;
 
     public QueryRun<TItem> Where(LambdaExpression condition) =>
-        new(text.And(new QueryTranslator(condition, shape).ToCondition()), shape, read);
+        new(text.And(QueryTranslator.ToCondition(condition, shape)), shape, read);
 
     public QueryRun<TItem> OrderBy(LambdaExpression member, bool isDescending) =>
-        new(text.OrderBy(new QueryTranslator(member, shape).ToOrder(), isDescending), shape, read);
+        Order(text with { Order = [] }, member, isDescending);
+
+    public QueryRun<TItem> ThenBy(LambdaExpression member, bool isDescending) =>
+        text.Order is [] ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.") : Order(text, member, isDescending);
 
     /// <summary>The database ends a page early when it has examined many keys, so this can take several.</summary>
     public async Task<FoundPage<TItem>> PageAsync(int limit, string? cursor, CancellationToken cancellationToken)
     {
-        var items = new List<TItem>();
+        var (items, examined) = (new List<TItem>(), 0L);
         while (true)
         {
             var page = await read(text with { Limit = limit - items.Count, Cursor = cursor }, cancellationToken);
             items.AddRange(page.Items);
-            cursor = page.Cursor;
+            (cursor, examined) = (page.Cursor, examined + page.Examined);
             if (cursor is null || items.Count >= limit)
-                return page with { Items = items };
+                return page with { Items = items, Examined = examined };
         }
     }
 
@@ -48,6 +51,31 @@ internal sealed class QueryRun<TItem>(
         return count;
     }
 
+    public async Task<decimal> SumAsync(LambdaExpression number, CancellationToken cancellationToken) =>
+        (await AddPagesAsync(Summing(number), cancellationToken)).Sum(group => group.Sum);
+
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(LambdaExpression key, CancellationToken cancellationToken) =>
+        GroupAsync<TKey, long>(text, key, groups => groups.Sum(group => group.Count), cancellationToken);
+
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey>(LambdaExpression key, LambdaExpression number, CancellationToken cancellationToken) =>
+        GroupAsync<TKey, decimal>(Summing(number), key, groups => groups.Sum(group => group.Sum), cancellationToken);
+
+    /// <summary>The groups of all pages.</summary>
+    /// <exception cref="OverflowException">A sum is too large for a decimal.</exception>
+    public async Task<IReadOnlyCollection<FoundGroup>> AddPagesAsync(QueryText asked, CancellationToken cancellationToken)
+    {
+        var groups = new Dictionary<string, FoundGroup>(StringComparer.Ordinal);
+        await foreach (var page in ReadPagesAsync(asked with { CountOnly = true }, cancellationToken))
+        {
+            foreach (var more in page.Groups)
+                groups[more.Value] = groups.TryGetValue(more.Value, out var known)
+                    ? new(more.Value, known.Count + more.Count, known.Sum + more.Sum, known.Skipped + more.Skipped)
+                    : more;
+        }
+
+        return groups.Values;
+    }
+
     public async IAsyncEnumerator<TItem> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         await foreach (var page in ReadPagesAsync(text, cancellationToken))
@@ -55,6 +83,27 @@ internal sealed class QueryRun<TItem>(
             foreach (var item in page.Items)
                 yield return item;
         }
+    }
+
+    private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
+        new(before.ThenBy(StoredPlaces.KeyOf(member, shape).RequireOrder().ToField(), isDescending), shape, read);
+
+    private QueryText Summing(LambdaExpression number) => text with { Sum = StoredPlaces.SumOf(number, shape).ToJsonString() };
+
+    /// <summary>Two stored values can be read as one key. A value that gives no key of this type is in no group.</summary>
+    private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(QueryText asked, LambdaExpression key, Func<IEnumerable<FoundGroup>, TFigure> add, CancellationToken cancellationToken)
+    {
+        var place = StoredPlaces.KeyOf(key, shape);
+        if (!typeof(TKey).IsAssignableFrom(place.Shape.Plain) || (place.Shape is PartShape && place.Reading != StoredPlace.Counted))
+            throw Expressions.Refuse(key.Body, "group by a member of your own class, without a conversion");
+        var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
+        return new GroupTable<TKey, TFigure>(
+            groups
+                .Select(group => (Key: place.Scalars.Read(group.Value), Group: group))
+                .Where(each => each.Key is TKey || (each.Group.Value == "null" && default(TKey) is null))
+                .GroupBy(each => (TKey)each.Key!, each => each.Group)
+                .Select(alike => KeyValuePair.Create(alike.Key, add(alike)))
+        );
     }
 
     private async IAsyncEnumerable<FoundPage<TItem>> ReadPagesAsync(
@@ -72,4 +121,17 @@ internal sealed class QueryRun<TItem>(
 }
 
 /// <summary>A page of a query. It has a count only if the query counts.</summary>
-internal sealed record FoundPage<TItem>(IReadOnlyList<TItem> Items, long Count, string? Cursor, string ReadTimestamp);
+internal sealed record FoundPage<TItem>(IReadOnlyList<TItem> Items, long Count, string? Cursor, string ReadTimestamp)
+{
+    public string? Index { get; init; }
+
+    public long Examined { get; init; }
+
+    public long PassedOver { get; init; }
+
+    /// <summary>A sum without groups is in the group of null.</summary>
+    public IReadOnlyList<FoundGroup> Groups { get; init; } = [];
+}
+
+/// <summary>The matches with one value, which is JSON.</summary>
+internal sealed record FoundGroup(string Value, long Count, decimal Sum, long Skipped);

@@ -13,7 +13,11 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
     /// <summary>As text, because threads cannot share a tree of nodes.</summary>
     public string? Where { get; private init; }
 
-    public string? Order { get; private init; }
+    public string[] Order { get; init; } = [];
+
+    public string? GroupBy { get; init; }
+
+    public string? Sum { get; init; }
 
     public int? Limit { get; init; }
 
@@ -29,21 +33,23 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
         this with
         {
             Where = (
-                Where is null ? condition : QueryTranslator.Join("and", JsonNode.Parse(Where)!, condition)
+                Where is null ? condition : Conditions.Join("and", JsonNode.Parse(Where)!, condition)
             ).ToJsonString(),
         };
 
-    public QueryText OrderBy(JsonObject field, bool isDescending)
+    public QueryText ThenBy(JsonObject field, bool isDescending)
     {
         if (isDescending)
             field["descending"] = true;
-        return this with { Order = field.ToJsonString() };
+        return this with { Order = [.. Order, field.ToJsonString()] };
     }
 
     public byte[] ToBody() =>
         Write(
             ("where", Where is null ? null : JsonNode.Parse(Where)),
-            ("orderBy", Order is null || CountOnly ? null : JsonNode.Parse(Order)),
+            ("orderBy", Order is [] || CountOnly ? null : JsonNode.Parse(Order is [var only] ? only : $"[{string.Join(',', Order)}]")),
+            ("groupBy", GroupBy is null ? null : JsonNode.Parse(GroupBy)),
+            ("sum", Sum is null ? null : JsonNode.Parse(Sum)),
             ("limit", Limit),
             ("cursor", Cursor),
             ("asOf", AsOf),
@@ -56,7 +62,7 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
     public byte[] ToIndex(IEnumerable<LambdaExpression> fields, ValueShape? shape)
     {
         ArgumentNullException.ThrowIfNull(fields);
-        return ToIndex(fields.Select(each => new QueryTranslator(each, shape).ToIndexField()));
+        return ToIndex(fields.Select(each => StoredPlaces.IndexFieldOf(each, shape)));
     }
 
     private byte[] Write(params (string Name, JsonNode? Value)[] members)

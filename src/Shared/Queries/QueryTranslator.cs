@@ -1,107 +1,43 @@
 using System.Collections;
 using System.Linq.Expressions;
 using System.Text.Json.Nodes;
+using static GrainDb.Shared.Queries.Conditions;
 
 namespace GrainDb.Shared.Queries;
 
 /// <summary>
-/// Translates a lambda into the JSON of a condition or a field. It refuses what would get another meaning there.
+/// Translates a lambda into the JSON of a condition. That finds the values for which the lambda holds after a read.
+/// What would get another meaning is refused.
 /// </summary>
-internal sealed class QueryTranslator
+internal sealed class QueryTranslator(StoredPlaces places)
 {
-    private const string Supported =
-        "a condition compares members with values, and can have &&, ||, !, ordinal StartsWith, Contains and Any";
+    public static JsonObject ToCondition(LambdaExpression lambda, ValueShape? shape) =>
+        new QueryTranslator(StoredPlaces.Of(lambda, shape)).Translate(lambda.Body);
 
-    private readonly Dictionary<ParameterExpression, StoredPlace> _roots = [];
-    private readonly Expression _body;
-
-    /// <param name="lambda">Takes a stored value.</param>
-    /// <param name="shape">Of that value; null if it is no JSON of a known serializer.</param>
-    public QueryTranslator(LambdaExpression lambda, ValueShape? shape)
-    {
-        ArgumentNullException.ThrowIfNull(lambda);
-        var root = lambda.Parameters[0];
-        _roots[root] = new(
-            root,
-            "$",
-            shape ?? throw Expressions.Refuse(lambda, "the values are not JSON of a known serializer"),
-            Missing: null
-        );
-        _body = lambda.Body;
-    }
-
-    /// <summary>Joins conditions in one flat list, because an index sees only those at the top.</summary>
-    public static JsonObject Join(string word, params JsonNode[] conditions)
-    {
-        JsonNode?[] parts =
-        [
-            .. conditions
-                .SelectMany(each =>
-                    each is JsonObject { Count: 1 } && each[word] is JsonArray inner ? inner.ToArray() : [each]
-                )
-                .Select(each => each?.DeepClone()),
-        ];
-        return parts is [JsonObject only] ? only : new() { [word] = new JsonArray(parts) };
-    }
-
-    public JsonObject ToCondition() => Translate(_body);
-
-    public JsonObject ToOrder() => Locate(_body).RequireOrder().ToField();
-
-    public JsonObject ToIndexField()
-    {
-        if (
-            Expressions.Unwrap(_body) is MethodCallExpression
-            {
-                Method.Name: "Select",
-                Arguments: [var list, LambdaExpression { Parameters: [var element] } selector]
-            }
-        )
-        {
-            _roots[element] = Locate(list).Elements();
-            return Locate(selector.Body).ToField();
-        }
-
-        var place = Locate(_body);
-        return (place.Shape.FindElements() is null ? place : place.Elements()).ToField();
-    }
-
-    private static JsonObject Constant(bool holds) => Join(holds ? "and" : "or");
-
-    private static JsonObject Test(StoredPlace place, string word, JsonNode? operand)
-    {
-        var json = place.ToField();
-        json[word] = operand;
-        return json;
-    }
-
-    private static bool IsOrdinal(IEnumerable values) =>
-        values is HashSet<string> set
-            ? StringComparer.IsWellKnownOrdinalComparer(set.Comparer!, out var ignoresCase) && !ignoresCase
-            : values is (not ICollection<string>) or (IList<string> and not ISet<string>);
-
-    private bool IsStored(Expression expression) => Expressions.Uses(expression, _roots.Keys);
+    /// <summary>For such a type, <c>==</c> asks whether both are one object, which after a read they never are.</summary>
+    private static bool ComparesReferences(BinaryExpression comparison) => comparison is { Method: null, Left.Type.IsValueType: false };
 
     private JsonObject Translate(Expression condition) =>
         condition switch
         {
-            _ when !IsStored(condition) => Constant((bool)Expressions.Evaluate(condition)!),
-            BinaryExpression { NodeType: ExpressionType.AndAlso } both => Connect("and", both),
-            BinaryExpression { NodeType: ExpressionType.OrElse } either => Connect("or", either),
-            BinaryExpression comparison => Compare(comparison),
-            UnaryExpression
-            {
-                NodeType: ExpressionType.Not,
-                Operand: MemberExpression or ParameterExpression
-            } negation => Flag(negation.Operand, isSet: false),
-            UnaryExpression { NodeType: ExpressionType.Not } negation => new()
-            {
-                ["not"] = Translate(negation.Operand),
-            },
-            MethodCallExpression call when call.Method.DeclaringType?.Namespace?.Split('.')[0] == "System" => Call(
-                call
-            ),
+            _ when !places.IsStored(condition) => Constant((bool)Expressions.Evaluate(condition)!),
+            BinaryExpression { NodeType: ExpressionType.AndAlso or ExpressionType.And } both => Connect("and", both),
+            BinaryExpression { NodeType: ExpressionType.OrElse or ExpressionType.Or } either => Connect("or", either),
+            BinaryExpression { NodeType: not ExpressionType.ArrayIndex } comparison => Compare(comparison),
+            UnaryExpression { NodeType: ExpressionType.Not } negation => Negate(negation.Operand),
+            ConditionalExpression choice when !places.IsStored(choice.Test) =>
+                Translate((bool)Expressions.Evaluate(choice.Test)! ? choice.IfTrue : choice.IfFalse),
+            MethodCallExpression { Method.Name: not "get_Item" } call => Call(call),
             _ => Flag(condition, isSet: true),
+        };
+
+    /// <summary>A flag of a null object is null, as with <c>?.</c>, and so neither true nor false.</summary>
+    private JsonObject Negate(Expression condition) =>
+        condition switch
+        {
+            UnaryExpression { NodeType: ExpressionType.Not } twice => Translate(twice.Operand),
+            _ when Expressions.IsAccess(condition) => Flag(condition, isSet: false),
+            _ => Not(Translate(condition)),
         };
 
     /// <summary>As in C#, a left side that decides keeps the right one from being evaluated.</summary>
@@ -111,20 +47,23 @@ internal sealed class QueryTranslator
         return JsonNode.DeepEquals(left, Constant(word == "or")) ? left : Join(word, left, Translate(sides.Right));
     }
 
-    private JsonObject Flag(Expression flag, bool isSet)
-    {
-        if (
-            flag is MemberExpression { Member.Name: "HasValue", Expression: { } owner }
-            && Nullable.GetUnderlyingType(owner.Type) is not null
-        )
-            return Test(Locate(owner), isSet ? "ne" : "eq", operand: null);
-        var place = Locate(flag);
-        return Test(place, "eq", place.Write(isSet));
-    }
+    private JsonObject Flag(Expression flag, bool isSet) =>
+        TestOfProperty(flag, isSet) ?? Equal(places.Locate(flag), isSet);
+
+    /// <summary>Null unless it is a property of .NET that stands for a test.</summary>
+    private JsonObject? TestOfProperty(Expression flag, bool isSet) =>
+        flag is MemberExpression { Expression: { } owner, Member: var member } && Expressions.IsOfFramework(member.DeclaringType)
+            ? member.Name switch
+            {
+                "HasValue" => Test(places.Locate(owner), isSet ? "ne" : "eq", operand: null),
+                "IsEmpty" => Test(places.Locate(owner).Count(flag), isSet ? "eq" : "gt", 0),
+                _ => null,
+            }
+            : null;
 
     private JsonObject Compare(BinaryExpression comparison)
     {
-        var isLeft = IsStored(comparison.Left);
+        var isLeft = places.IsStored(comparison.Left);
         var word = comparison.NodeType switch
         {
             ExpressionType.Equal => "eq",
@@ -133,73 +72,146 @@ internal sealed class QueryTranslator
             ExpressionType.LessThanOrEqual => isLeft ? "lte" : "gte",
             ExpressionType.GreaterThan => isLeft ? "gt" : "lt",
             ExpressionType.GreaterThanOrEqual => isLeft ? "gte" : "lte",
-            _ => throw Expressions.Refuse(comparison, Supported),
+            _ => throw Expressions.Unknown(comparison),
         };
-        var place = Locate(isLeft ? comparison.Left : comparison.Right);
-        var operand = place.Write(ValueOf(isLeft ? comparison.Right : comparison.Left, comparison));
-        return word is "eq" or "ne" ? Test(place, word, operand)
-            : operand is null ? Constant(holds: false)
-            : Test(place.RequireOrder(), word, operand);
+        var stored = Expressions.Unwrap(isLeft ? comparison.Left : comparison.Right);
+        var value = places.ValueOf(isLeft ? comparison.Right : comparison.Left, comparison);
+        if (word is not ("eq" or "ne"))
+            return Bound(places.Locate(stored), word, value);
+        if (value is not null && ComparesReferences(comparison) && places.Locate(stored).Shape.IdParts is [])
+            throw Expressions.Refuse(comparison, "it compares references; use Equals, or compare its parts");
+        var equal = value is bool isSet && stored.Type == typeof(bool)
+            ? isSet ? Translate(stored) : Negate(stored)
+            : Equal(places.Locate(stored), value);
+        return word == "eq" ? equal : Not(equal);
     }
 
     private JsonObject Call(MethodCallExpression call)
     {
-        Expression[] operands = [.. call.Arguments.Prepend(call.Object).OfType<Expression>()];
-
-        // A last argument that says what a query does anyway.
-        if (
-            operands is [_, _, var how]
-            && !IsStored(how)
-            && Expressions.Evaluate(how) is null or StringComparison.Ordinal
-        )
-            operands = operands[..2];
+        var (name, operands) = (call.Method.Name, Expressions.OperandsOf(call));
+        if (!Expressions.IsOfFramework(call.Method.DeclaringType) && (name, operands, call.Object) is not ("Equals", [_, _], not null))
+            throw Expressions.Unknown(call);
+        bool? ignoresCase = null;
+        if (operands is [_, _, var how] && call.Object?.Type.IsAssignableTo(typeof(IEqualityComparer)) != true)
+            (operands, ignoresCase) = (operands[..2], Expressions.IgnoresCase(places.ValueOf(how, call), call));
         var isOfText = call.Method.DeclaringType == typeof(string);
-        return (call.Method.Name, operands) switch
+        return (name, operands) switch
         {
-            ("StartsWith", [var text, var start]) when isOfText && IsStored(text) => Test(
-                Locate(text),
-                "startsWith",
-                ValueOf(start, call)?.ToString() ?? throw Expressions.Refuse(call, "its argument is null")
+            ("Equals", [var one, var other]) => places.IsStored(one) ? Same(Text(one), other, call) : Same(Text(other), one, call),
+            ("StartsWith" or "EndsWith" or "Contains", [var text, var part]) when isOfText && places.IsStored(text) => Search(
+                Text(text),
+                char.ToLowerInvariant(name[0]) + name[1..],
+                places.ValueOf(part, call)?.ToString() ?? throw Expressions.Refuse(call, "its argument is null; test that first")
             ),
-            ("Contains", [var list, var item]) when !isOfText => Contains(call, Expressions.Unwrap(list), item),
-            ("Any" or "Exists", [var list, LambdaExpression test]) when IsStored(list) => Any(call, list, test),
-            _ => throw Expressions.Refuse(call, Supported),
+            ("IsNullOrEmpty", [var text]) => In(Text(text), [null, ""]),
+            ("IsNullOrWhiteSpace", [var text]) => In(Text(text).As(StoredPlace.Trimmed, call), [null, ""]),
+            ("Contains", [var list, var item]) when !isOfText && !places.IsStored(list) => IsListed(call, list, item, ignoresCase),
+            ("Contains" or "ContainsKey" or "ContainsValue", [var list, var item]) when places.IsStored(list) =>
+                Contains(call, list, places.ValueOf(item, call), item.Type, ignoresCase),
+            ("Any", [var list]) => HasAny(call, list),
+            ("Any" or "Exists", [var list, LambdaExpression test]) => Exists(call, list, test.Parameters[0], test.Body),
+            ("All" or "TrueForAll", [var list, LambdaExpression test]) => ForAll(call, list, test),
+            _ => throw Expressions.Unknown(call),
         };
+
+        StoredPlace Text(Expression text) => ignoresCase == true ? places.Locate(text).As(StoredPlace.Caseless, call) : places.Locate(text);
     }
 
-    private JsonObject Contains(Expression call, Expression list, Expression item)
+    /// <summary><c>Equals(object)</c> converts nothing: no long is equal to an int.</summary>
+    private JsonObject Same(StoredPlace place, Expression other, MethodCallExpression call)
     {
-        var place = IsStored(list) ? Locate(list).Elements() : Locate(item);
-        if (IsStored(list))
-            return Test(place, "eq", place.Write(ValueOf(item, call)));
-        if (Expressions.Evaluate(list) is not IEnumerable values)
-            throw Expressions.Refuse(call, "there is no list");
-        if (!IsOrdinal(values))
+        var value = places.ValueOf(other, call);
+        if (value is null || place.PairKey is not null)
+            return Equal(place, value);
+        if (place.Shape.Plain == typeof(object) || value is Array)
+            throw Expressions.Refuse(place.Source, "a read gives another object; declare it as a text or a number");
+        var stored = Array.Find(Expressions.OperandsOf(call), places.IsStored)!;
+        var type = stored is UnaryExpression boxing && stored.Type == typeof(object) ? boxing.Operand.Type : stored.Type;
+        return type.IsInstanceOfType(value) ? Equal(place, value) : Constant(holds: false);
+    }
+
+    private JsonObject IsListed(Expression call, Expression list, Expression item, bool? ignoresCase)
+    {
+        var (place, values) = (places.Locate(item), ListOf(call, list));
+        var comparer = Expressions.ComparerOf(values);
+        if (ignoresCase is null && comparer is null && values is ICollection<string> and not IList<string>)
             throw Expressions.Refuse(call, "its collection may not compare ordinally; pass an array");
-        return Test(place, "in", new JsonArray([.. values.Cast<object?>().Select(place.Write)]));
+        return In(ignoresCase ?? Expressions.IgnoresCase(comparer, call) ? place.As(StoredPlace.Caseless, call) : place, values.Cast<object?>());
     }
 
-    private JsonObject Any(Expression call, Expression list, LambdaExpression test)
+    private static IEnumerable ListOf(Expression call, Expression list) =>
+        Expressions.Evaluate(Expressions.Unwrap(list)) as IEnumerable ?? throw Expressions.Refuse(call, "its list is null; test that first");
+
+    /// <summary>A set or a dictionary that a read fills keeps its comparer.</summary>
+    private JsonObject Contains(MethodCallExpression call, Expression list, object? value, Type type, bool? ignoresCase)
     {
-        var isOfElement = !IsStored(test.Body);
-        _roots[test.Parameters[0]] = Locate(list).Elements();
-        var json = Translate(test.Body);
-        _roots.Remove(test.Parameters[0]);
-        return isOfElement && json.ContainsKey("path")
-            ? json
-            : throw Expressions.Refuse(call, "Any takes one comparison of the element with a value");
+        list = Expressions.Unwrap(list);
+        var (owner, part) = call.Method.Name == "Contains" ? PartOf(list) : (list, call.Method.Name["Contains".Length..]);
+        if (part != "Value" && Expressions.IsAccess(owner))
+            ignoresCase ??= Expressions.IgnoresCase(Expressions.ComparerOf(places.Locate(owner).Emptied), call);
+        if ((ignoresCase == true && type != typeof(string)) || call.Method.DeclaringType!.Name == "KeyedCollection`2")
+            throw Expressions.Refuse(call, "its collection has its own comparison; use Any");
+        var element = Expression.Parameter(type, "item");
+        var test = Expressions.IsEqual(element, value, ignoresCase == true);
+        return part is null ? Exists(call, list, element, test) : ExistsIn(places.Locate(owner), part, element, test);
     }
 
-    private object? ValueOf(Expression value, Expression whole) =>
-        IsStored(value)
-            ? throw Expressions.Refuse(whole, "both sides depend on the stored value")
-            : Expressions.Evaluate(value);
+    /// <summary>The dictionary and <c>Key</c> or <c>Value</c> for a view of one, and else the list itself.</summary>
+    private (Expression Owner, string? Part) PartOf(Expression list) =>
+        places.DictionaryOf(list) is { } owner ? (owner, ((MemberExpression)list).Member.Name[..^1]) : (list, null);
 
-    private StoredPlace Locate(Expression expression) =>
-        Expressions.Unwrap(expression) switch
+    private JsonObject HasAny(Expression call, Expression list) =>
+        Expressions.Unwrap(list) is MethodCallExpression { Method.Name: "Where", Arguments: [var source, LambdaExpression { Parameters: [var element] } filter] }
+            ? Exists(call, source, element, filter.Body)
+            : Test(places.Locate(places.DictionaryOf(list) ?? list).Count(call), "gt", 0);
+
+    /// <summary>A list that is null has no answer, as with <c>?.</c>.</summary>
+    private JsonObject ForAll(Expression call, Expression list, LambdaExpression test)
+    {
+        var source = Expressions.Unwrap(list);
+        while (source is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var inner, _] })
+            source = Expressions.Unwrap(inner);
+        var none = Not(Exists(call, list, test.Parameters[0], Expression.NotEqual(test.Body, Expression.Constant(true))));
+        return places.IsStored(source) ? Join("and", Test(places.Locate(PartOf(source).Owner), "ne", operand: null), none) : none;
+    }
+
+    private JsonObject Exists(Expression call, Expression list, ParameterExpression element, Expression test)
+    {
+        list = Expressions.Unwrap(list);
+        if (!places.IsStored(list))
         {
-            ParameterExpression root => _roots[root],
-            MemberExpression { Expression: { } owner } access => Locate(owner).Member(access),
-            _ => throw Expressions.Refuse(expression, Supported),
-        };
+            var values = ListOf(call, list).Cast<object?>();
+            return Join("or", values.Select(each => Translate(Expressions.Replace(test, element, Expression.Constant(each, element.Type)))));
+        }
+
+        if (list is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var source, LambdaExpression { Parameters: [var inner] } step] } linq)
+            return Exists(call, source, inner, linq.Method.Name == "Where"
+                ? Expression.AndAlso(step.Body, Expressions.Replace(test, element, inner))
+                : Expressions.Replace(test, element, step.Body));
+        if (places.IsStored(test))
+            throw Expressions.Refuse(call, "it can test only its element; move the other tests out of it");
+        var (owner, part) = PartOf(list);
+        return ExistsIn(places.Locate(owner), part, element, test);
+    }
+
+    /// <summary>The initial items of a collection are not stored, so they are tested here.</summary>
+    private JsonObject ExistsIn(StoredPlace list, string? part, ParameterExpression element, Expression test)
+    {
+        var place = part is null ? list.Element() : list.Element().PartOfPair(isKey: part == "Key");
+        var stored = Any(list, new QueryTranslator(places.Inside(element, place)).Translate(test));
+        var always = HasMatch(list.Emptied);
+        if (always && list.Items.Keys is not null && part != "Key")
+            throw Expressions.Refuse(list.Source, "each read mixes its initial items with the stored ones; let it begin empty");
+
+        // No stored collection has a negative count.
+        var marked = list.AsCount(initial => HasMatch(initial) ? -1 : null);
+        return always || Array.Exists(marked.Missing, mark => mark is not null)
+            ? Join("or", stored, Test(marked, always ? "gte" : "eq", -1))
+            : stored;
+
+        bool HasMatch(object? initial) =>
+            (StoredPlace.ItemsOf(initial) ?? [])
+                .Select(item => Expression.Constant(part is null ? item : Expressions.PropertyOf(item, part), element.Type))
+                .Any(item => ValueShape.Try(() => Expressions.Evaluate(Expressions.Replace(test, element, item))) is true);
+    }
 }

@@ -1,142 +1,261 @@
+using System.Collections;
 using System.Globalization;
 using System.Linq.Expressions;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace GrainDb.Shared.Queries;
 
-/// <summary>Where an expression finds its value in the stored JSON, and how constants look there.</summary>
+/// <summary>
+/// Where an expression finds its value in the stored JSON, and what a read gives where the JSON lacks it. Trial reads
+/// tell that, so initial values, constructors and the serializer's settings all count.
+/// </summary>
 /// <param name="Source">The expression, for messages.</param>
-/// <param name="Path">Its path.</param>
 /// <param name="Shape">Of its values.</param>
-/// <param name="Missing">What a read gives where the JSON lacks it.</param>
-internal sealed record StoredPlace(Expression Source, string Path, ValueShape Shape, object? Missing)
+/// <param name="Document">The shape of the whole stored value.</param>
+internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueShape Document)
 {
-    private bool IsTime => Shape.Plain == typeof(DateTime) || Shape.Plain == typeof(DateTimeOffset);
+    public const string Caseless = "caseless",
+        Lowercase = "lowercase",
+        Trimmed = "trimmed",
+        Counted = "count";
 
-    private bool IsStoredAsNumber => Shape.Plain.IsValueType && Sample?.GetValueKind() == JsonValueKind.Number;
+    /// <summary>The database takes no longer default.</summary>
+    private const int MaxDefaultLength = 1024;
 
-    /// <summary>A converter can write the numbers of an enum as text only where they have names.</summary>
-    private JsonNode? Sample =>
-        Shape.Write(
-            Shape.Plain == typeof(DateTime) ? DateTime.UnixEpoch
-            : Shape.Plain == typeof(DateTimeOffset) ? DateTimeOffset.UnixEpoch
-            : Shape.Plain.IsEnum && Enum.GetNames(Shape.Plain) is [var first, ..] ? Enum.Parse(Shape.Plain, first)
-            : Expressions.DefaultOf(Shape.Plain)!
-        );
+    /// <summary>An initial value within so many days of the present probably comes from a clock.</summary>
+    private const int ClockDays = 400;
+
+    private static readonly PartShape Counts = new(typeof(int), count => JsonValue.Create((int)count));
+
+    public string Path { get; init; } = "$";
+
+    /// <summary>For each step of the path: the value here if that step is the first that is missing.</summary>
+    public object?[] Missing { get; init; } = [];
+
+    /// <summary>The <c>as</c> of its field, unless that is a time.</summary>
+    public string? Reading { get; init; }
+
+    /// <summary>Whether it is a text in capitals, which is read as <see cref="Caseless"/>.</summary>
+    public bool IsUpper { get; init; }
+
+    /// <summary>Of a pair of a dictionary: the shape of its key. <see cref="Shape"/> is that of its value.</summary>
+    public ValueShape? PairKey { get; init; }
+
+    public ScalarForm Scalars => Shape.Scalars;
+
+    public StoredItems Items =>
+        Shape.FindItems() ?? throw Expressions.Refuse(Source, $"it is not stored as a list or dictionary; {Expressions.Instead}");
+
+    /// <summary>What a read makes of an empty collection here. A serializer can fill the initial one.</summary>
+    public IEnumerable? Emptied => ReadInOwner?.Invoke(Items.Keys is null ? "[]" : "{}") as IEnumerable;
+
+    /// <summary>Reads its owner with this JSON here, and returns the value here.</summary>
+    private Func<string, object?>? ReadInOwner { get; init; }
+
+    /// <summary>Null for a default <c>ImmutableArray</c> too.</summary>
+    public static List<object?>? ItemsOf(object? collection) =>
+        collection is IEnumerable items ? ValueShape.Try(() => items.Cast<object?>().ToList()) : null;
 
     public StoredPlace Member(MemberExpression access)
     {
-        if (
-            access is { Member.Name: "Value", Expression.Type: var owner }
-            && Nullable.GetUnderlyingType(owner) is not null
-        )
+        var (name, owner) = (access.Member.Name, access.Expression!.Type);
+        if (PairKey is not null)
+            return PartOfPair(isKey: name == "Key");
+        if (name == "Value" && Nullable.GetUnderlyingType(owner) is not null)
             return this;
+        if (name is "Count" or "Length" && Shape.FindItems() is not null)
+            return Count(access);
         var member = Shape.FindMember(access.Member)
-            ?? throw Expressions.Refuse(access, "the serializer does not store that member");
-        return member.Name.Length == 0 || member.Name.AsSpan().ContainsAny(".[]")
-            ? throw Expressions.Refuse(access, $"a path cannot have the name '{member.Name}'")
-            : new(access, $"{Path}.{member.Name}", member.Shape, member.MayBeLeftOut ? MissingOf(member) : null);
+            ?? throw Expressions.Refuse(access, $"the serializer does not store that member; {AdviceFor(owner)}");
+        var step = PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
+        var blank = member.Get is null ? null : Read("{}") ?? Read(SampleWithout(member.Name));
+        return Below(access, step, member.Shape, each => Expressions.Get(access.Member, each), blank is null ? member.LeftOut : Get(blank)) with
+        {
+            ReadInOwner = json => Get(Read($"{{{JsonValue.Create(member.Name).ToJsonString()}:{json}}}")),
+        };
+
+        object? Get(object? holder) => holder is null ? null : ValueShape.Try(() => member.Get?.Invoke(holder));
     }
 
-    public StoredPlace Elements()
+    /// <summary>An element of a list, or the value of a key.</summary>
+    public StoredPlace Item(Expression source, object? index)
     {
-        var elements = Shape.FindElements()
-            ?? throw Expressions.Refuse(Source, "it is not stored as a list of one form");
-        if (Path.Contains("[*]", StringComparison.Ordinal))
-            throw Expressions.Refuse(Source, "it is a list in a list");
+        if (Items.Keys is null && index is int position and >= 0)
+        {
+            RequireOnlyStoredItems();
+            return Below(source, $"[{position}]", Items.Values, list => ItemsOf(list)?.ElementAtOrDefault(position), lacking: null);
+        }
 
-        // A serializer that stores the type or the identity of a list puts an object around it.
-        var isWrapped = Shape.TryRead("[]") is { } empty && Shape.Write(empty) is JsonObject;
-        return new(Source, isWrapped ? $"{Path}.$values[*]" : $"{Path}[*]", elements, Missing: null);
+        if (Items.Keys is null || index is null)
+            throw Expressions.Refuse(source, "give it a position from zero, or a key of a dictionary");
+        var emptied = Emptied;
+        if (Expressions.IgnoresCase(Expressions.ComparerOf(emptied), source))
+            throw Expressions.Refuse(source, "its keys ignore case; use Any with Equals and OrdinalIgnoreCase");
+        return Below(source, PathSyntax.Quote(NameOf(index)), Items.Values, ValueIn, ValueIn(emptied));
+
+        object? ValueIn(object? all) => all is IDictionary pairs && pairs.Contains(index) ? pairs[index] : null;
     }
+
+    public StoredPlace Count(Expression source)
+    {
+        RequireOnlyStoredItems();
+        return AsCount(list => ItemsOf(list)?.Count) with { Source = source };
+    }
+
+    /// <summary>The number of stored items, or a number that stands for the collection where it is missing.</summary>
+    public StoredPlace AsCount(Func<object?, int?> ofMissing) =>
+        this with { Shape = Counts, Reading = Counted, Missing = [.. Missing.Select(ofMissing).Cast<object?>()] };
+
+    /// <summary>An element or pair, as the <c>$</c> of a condition in <c>any</c>.</summary>
+    public StoredPlace Element() =>
+        new(Source, Items.Values, Document) { PairKey = Items.Keys is { } keys ? new PartShape(keys, key => NameOf(key)) : null };
+
+    public StoredPlace PartOfPair(bool isKey) =>
+        Below(Source, isKey ? "[0]" : "[1]", isKey ? PairKey! : Shape, _ => null, lacking: null);
+
+    /// <summary>Every element, by <c>[*]</c>.</summary>
+    public StoredPlace Elements() =>
+        Items.Keys is null
+            ? Element() with { Path = $"{Path}[*]", Missing = new object?[Missing.Length] }
+            : throw Expressions.Refuse(Source, "an index cannot have all of a dictionary; give it the value of one key");
+
+    /// <summary>One of <see cref="ValueShape.IdParts"/>. It takes the constants of the whole.</summary>
+    public StoredPlace IdPart(string path)
+    {
+        var steps = PathSyntax.Read($"${path}", isStored: false).ToList();
+        return this with
+        {
+            Path = Path + path,
+            Missing = [.. Missing, .. new object?[steps.Count]],
+            Shape = new PartShape(Shape.Plain, whole =>
+                steps.Aggregate(Shape.Write(whole), (json, step) => step.Name is null ? json?[step.Position] : json?[step.Name])?.DeepClone()
+            ),
+        };
+    }
+
+    /// <summary>The same text in another reading.</summary>
+    public StoredPlace As(string reading, Expression source) =>
+        Reading is null || (reading == Caseless && IsUpper)
+            ? this with { Reading = reading, Source = source, IsUpper = false }
+            : throw Expressions.Refuse(source, "it can only trim a text, change its case or ignore that; use one of them");
+
+    /// <exception cref="NotSupportedException">The stored values have another order than those in C#.</exception>
+    public StoredPlace RequireOrder() =>
+        Scalars.HasOrder
+            ? this
+            : throw Expressions.Refuse(Source, "its stored form does not have the order of its values; use == or Contains, or store a number");
+
+    /// <summary>
+    /// An initial value from a clock or from chance differs at each read. It would move its rows between the pages of
+    /// an order, so there it counts as the default of its type.
+    /// </summary>
+    /// <param name="again">The same place after other trial reads.</param>
+    public StoredPlace Steady(StoredPlace again) =>
+        this with
+        {
+            Missing = [.. Missing.Zip(again.Missing, (one, other) =>
+                IsOfClock(one) || (one is ValueType or string && !one.Equals(other)) ? Expressions.DefaultOf(Shape.Declared) : one)],
+        };
 
     public JsonObject ToField()
     {
-        var json = new JsonObject { ["path"] = Path };
-        if (IsTime && !IsStoredAsNumber)
-            json["as"] = "time";
-
-        // An object can only be compared with null, so any other scalar stands for it.
-        if (Missing is not null && Shape.Write(Missing) is { } missing)
-            json["default"] = missing is JsonValue ? missing : true;
+        var (json, read) = (ToPlainField(), new JsonObject());
+        if (Document.IgnoresCase)
+            read["ignoreCase"] = true;
+        if (Document.HasRefs)
+            read["refs"] = true;
+        if (Array.Exists(Missing, each => each is not null))
+            read["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing));
+        json["read"] = read;
         return json;
     }
 
-    /// <exception cref="NotSupportedException">The stored values have another order than those in C#.</exception>
-    public StoredPlace RequireOrder()
+    /// <summary>An index serves any defaults, but its own best. One of a single step is the same for all queries.</summary>
+    public JsonObject ToIndexField()
     {
-        Type[] ordered = [typeof(string), typeof(char), typeof(bool), typeof(Guid)];
-        var isDayOrHour =
-            (Shape.Plain == typeof(DateOnly) || Shape.Plain == typeof(TimeOnly))
-            && Sample?.ToString() is "0001-01-01" or "00:00:00";
-        return IsTime || isDayOrHour || Array.IndexOf(ordered, Shape.Plain) >= 0 || IsStoredAsNumber
-            ? this
-            : throw Expressions.Refuse(Source, "its stored form does not have the order of its values");
+        var json = (Reading == Lowercase ? this with { Reading = Caseless } : this).ToPlainField();
+        if (Missing is [{ } only])
+            json["default"] = WriteMissing(only);
+        else if (Array.Exists(Missing, each => each is not null))
+            json["read"] = new JsonObject { ["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing)) };
+        return json;
     }
 
-    /// <summary>Writes a constant, which C# may have widened for the comparison.</summary>
-    public JsonNode? Write(object? constant)
-    {
-        var json = constant switch
-        {
-            null => null,
-            double or float when !double.IsFinite(Convert.ToDouble(constant, CultureInfo.InvariantCulture)) =>
-                throw Expressions.Refuse(Source, "JSON has no such number to compare it with"),
-            decimal when !IsStoredAsNumber && Shape.Plain == typeof(decimal) => throw Expressions.Refuse(
-                Source,
-                "it is stored as text, where 1.50 is not 1.5"
-            ),
-            _ when Shape.Plain.IsInstanceOfType(constant) => Shape.Write(constant),
-            not (double or float or decimal) when Shape.Plain.IsEnum => Shape.Write(
-                Enum.ToObject(Shape.Plain, constant)
-            ),
-            int code and >= char.MinValue and <= char.MaxValue when Shape.Plain == typeof(char) => Shape.Write(
-                (char)code
-            ),
-            double wide when Shape.Plain == typeof(float) => wide.Equals((float)wide)
-                ? Shape.Write((float)wide)
-                : throw Expressions.Refuse(Source, "it is a float, so write the number as a float"),
-            int or uint or long or ulong or decimal or float or double when IsStoredAsNumber => JsonNode.Parse(
-                Convert.ToString(constant, CultureInfo.InvariantCulture)!
-            ),
-            _ => throw Expressions.Refuse(Source, "compare it with a value of its own type"),
-        };
-        return json is null or JsonValue
-            ? json
-            : throw Expressions.Refuse(Source, "it is stored as an object or a list; compare its parts");
-    }
+    private static string AdviceFor(Type owner) =>
+        owner == typeof(DateTime) || owner == typeof(DateTimeOffset) || owner == typeof(DateOnly) ? "compare the whole time with two bounds"
+        : owner.Name == "GrainId" ? "compare the whole id"
+        : owner == typeof(string) ? $"use string.IsNullOrEmpty, or {Expressions.Instead}"
+        : Expressions.Instead;
 
-    /// <summary>
-    /// The member's value in a new object. One from a clock or from chance would differ each time, and no index would
-    /// fit. Such a member is left out only with the default of its type, as a computed one is.
-    /// </summary>
-    private object? MissingOf(NamedMember member)
-    {
-        if (member.Get is { } get && Shape.TryRead("{}") is { } one && Shape.TryRead("{}") is { } other)
-        {
-            var value = get(one);
-
-            if (!IsOfClock(value) && (value is not (ValueType or string) || value.Equals(get(other))))
-                return value;
-        }
-
-        return Expressions.DefaultOf(member.Shape.Declared);
-    }
-
-    /// <summary>A time of our age, or a number that is about the present in seconds, milliseconds or ticks.</summary>
+    /// <summary>A time, or a number of seconds, milliseconds or ticks, that is about the present.</summary>
     private static bool IsOfClock(object? value)
     {
         var now = DateTimeOffset.UtcNow;
-        var year = (value as DateTime?)?.Year ?? (value as DateTimeOffset?)?.Year ?? (value as DateOnly?)?.Year;
-        return year is > 2000 and < 9999
-            || IsNear(now.ToUnixTimeSeconds(), 1)
-            || IsNear(now.ToUnixTimeMilliseconds(), 1000)
-            || IsNear(now.Ticks, TimeSpan.TicksPerSecond);
+        value = (value as DateTime?)?.Ticks ?? (value as DateTimeOffset?)?.Ticks ?? ((value as DateOnly?)?.DayNumber * TimeSpan.TicksPerDay) ?? value;
+        return IsNear(now.ToUnixTimeSeconds(), 1) || IsNear(now.ToUnixTimeMilliseconds(), 1000) || IsNear(now.Ticks, TimeSpan.TicksPerSecond);
 
         bool IsNear(double present, double second) =>
             value is int or uint or long or double
-            && Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - present)
-                < second * TimeSpan.SecondsPerDay;
+            && Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - present) < second * TimeSpan.SecondsPerDay * ClockDays;
     }
+
+    private JsonNode? WriteMissing(object? value) =>
+        Scalars.WriteMissing(value) is var json && value is string && json?.ToJsonString().Length > MaxDefaultLength
+            ? throw Expressions.Refuse(Source, $"its initial value has more than {MaxDefaultLength} bytes; shorten it")
+            : json;
+
+    private JsonObject ToPlainField()
+    {
+        var json = new JsonObject { ["path"] = Path };
+        if ((Scalars.IsTime ? "time" : Reading) is { } reading)
+            json["as"] = reading;
+        return json;
+    }
+
+    private StoredPlace Below(Expression source, string step, ValueShape shape, Func<object, object?> get, object? lacking) =>
+        new(source, shape, Document)
+        {
+            Path = Path + step,
+            Missing = [.. Missing.Select(owner => owner is null ? null : ValueShape.Try(() => get(owner))), lacking],
+        };
+
+    private object? Read(string json) => ReadInOwner?.Invoke(json) ?? Shape.TryRead(json);
+
+    /// <summary>An object for a constructor that refuses empty arguments.</summary>
+    private string SampleWithout(string member)
+    {
+        var json = new JsonObject();
+        foreach (var (name, declared) in Shape.Arguments.Where(each => each.Name != member))
+        {
+            JsonNode? sample =
+                declared == typeof(string) ? JsonValue.Create("a@b.example")
+                : declared == typeof(Guid) ? JsonValue.Create(Guid.AllBitsSet)
+                : Type.GetTypeCode(declared) is >= TypeCode.SByte and <= TypeCode.Decimal ? JsonValue.Create(1)
+                : declared.IsArray || (declared.GenericTypeArguments is [_] && typeof(IEnumerable).IsAssignableFrom(declared)) ? new JsonArray()
+                : null;
+            if (sample is not null)
+                json[name] = sample;
+        }
+
+        return json.ToJsonString();
+    }
+
+    private void RequireOnlyStoredItems()
+    {
+        _ = Items;
+        if (ItemsOf(Emptied) is [_, ..])
+            throw Expressions.Refuse(Source, "each read adds its initial items to the stored ones; let it begin empty");
+    }
+
+    /// <summary>A read leaves a text as it is stored. Of any other key, a written dictionary shows the name.</summary>
+    private string NameOf(object key) =>
+        key as string
+        ?? ValueShape.Try(() =>
+        {
+            var pairs = (IDictionary)Shape.Read("{}")!;
+            pairs[key] = Expressions.DefaultOf(Items.Values.Declared);
+            return Shape.Write(pairs)!.AsObject().Last().Key;
+        })
+        ?? (key is int or long or Guid ? Convert.ToString(key, CultureInfo.InvariantCulture) : null)
+        ?? throw Expressions.Refuse(Source, "the stored form of its keys is unknown; declare it as a Dictionary");
 }

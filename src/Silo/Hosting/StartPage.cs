@@ -75,7 +75,7 @@ internal static class StartPage
             to see the health of the cluster, its keys and its sagas.</p>
             <h2>Try it</h2>
             <p>Store a value, read it, see its versions:</p>
-            <pre>{{curl}} -X PUT -d hello {{url}}/v1/kv/default/greeting
+            <pre>{{curl}} -X PUT --json '{"text":"hello"}' {{url}}/v1/kv/default/greeting
             {{curl}} -i {{url}}/v1/kv/default/greeting
             {{curl}} {{url}}/v1/history/default/greeting</pre>
             <h2>Go on</h2>

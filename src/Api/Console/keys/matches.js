@@ -11,7 +11,8 @@ import { button, card, empty, loaded, note, problem, text, to } from '../base/wi
 const PAGE_KEYS = 50;
 const MAX_NAME_LENGTH = 80;
 const OPERATORS = { '=': 'eq', '==': 'eq', '!=': 'ne', '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' };
-const COMPARISON = /((?:(?!\s\$)[^!<>=])+)([!<>=]=|[<>=])\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?:\s+and\s+|$)/gy;
+const COMPARISON =
+    /((?:\["(?:[^"\\]|\\.)*"\]|\[\*\]|(?!\s\$)[^!<>="'~^*|&])+)([!<>=]=|[<>=])\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?:\s+and\s+|$)/gy;
 const HINT = 'A filter is like $.name = "ada" and $.total >= 100, or a condition as JSON. Text needs double quotes.';
 
 /** The condition as JSON, or null. It stays text, because JavaScript would round large numbers. */
@@ -58,6 +59,7 @@ export function matchesCard({ keyspace, prefix = '', where, key, asOf, cursor })
             note(
                 `This page read ${count(page.examined, 'value')} `,
                 page.index ? ['by the index ', text(page.index), '.'] : 'without an index.',
+                page.passedOver ? ` It passed over ${count(page.passedOver, 'value')} without JSON.` : '',
             ),
         ]),
         h(

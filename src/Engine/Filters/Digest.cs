@@ -1,0 +1,40 @@
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Filters;
+
+/// <summary>
+/// What a query keeps of its matches in place of the rows, in bounded memory. Each range makes its own, and the node
+/// merges them, so no value crosses the network.
+/// </summary>
+internal abstract class Digest
+{
+    /// <summary>How often it walks through a document.</summary>
+    public abstract int Walks { get; }
+
+    /// <summary>Whether a further range would probably be read in vain.</summary>
+    public virtual bool IsFull => false;
+
+    /// <summary>Null if the query wants rows, or only their number.</summary>
+    public static Digest? Of(ValueFilter? filter) =>
+        filter switch
+        {
+            { Order: { } order } => new BestRows(QueryParser.For(filter).ReadOrder(order.Fields), order),
+            { GroupBy: not null } or { Sum: not null } => new GroupSums(
+                QueryParser.For(filter).ReadGroupBy(filter.GroupBy),
+                QueryParser.For(filter).ReadSum(filter.Sum)
+            ),
+            _ => null,
+        };
+
+    /// <summary>Reads a row that is not validated yet, and returns whether it would change the digest.</summary>
+    public abstract bool Consider(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+
+    /// <summary>Adds the row that it has just considered. False if the page must end before it.</summary>
+    public abstract bool TryKeep();
+
+    /// <summary>Adds all of another digest, or nothing if the page must end before it.</summary>
+    public abstract bool TryMerge(IReadOnlyList<DigestRow> rows);
+
+    /// <summary>In their order.</summary>
+    public abstract DigestRow[] ToRows();
+}

@@ -1,0 +1,126 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Queries;
+
+namespace GrainDb.Engine.Queries;
+
+/// <summary>
+/// The way of one page: by the best index that fits and catches up in time, and else by a scan with a filter. Later
+/// pages take the way of the first.
+/// </summary>
+internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBudget budget, CancellationToken cancellationToken)
+{
+    private readonly QueryRequest _request = query.Request;
+
+    /// <summary>Why the best index could not serve; null if none has failed.</summary>
+    public Failure? Refusal { get; private set; }
+
+    /// <returns>Null if an order has too many keys, and no index.</returns>
+    public async Task<QueryResult?> BeginAsync(KeyspaceMap map, IndexWaits waits)
+    {
+        var half = Share(2);
+        var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
+            IndexPlan.AllFor(query, map.Indexes),
+            map.Keyspace.Partitioning
+        );
+        var isBounded = true;
+        foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
+        {
+            var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
+            if (pair.Failure is { } failure)
+                Refusal ??= failure;
+            else if (plan.NeedsWideIndex && !pair.IsWide)
+                isBounded = false; // the order had an answer before the upgrade, and must not lose it meanwhile
+            else if (await TryIndexAsync(plan, pair) is { } page)
+                return page;
+        }
+
+        return await ByScanAsync(isBounded);
+    }
+
+    public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from)
+    {
+        if (from.IsSorted && _request.AsOf.IsZero && from.ReadTimestamp < map.Keyspace.CreatedAt)
+            throw new GrainDbException(QueryStore.KeyspaceGone);
+        if (from.Index == Guid.Empty)
+            return (await ByScanAsync(isBounded: false))!;
+        if (
+            IndexPlan.AllFor(query, map.Indexes.Where(index => index.Id == from.Index)) is not [var plan]
+            || from.IsSorted != Sorts(plan)
+        )
+            throw new GrainDbException(QueryStore.IndexGone);
+        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
+        try
+        {
+            return (await ByIndexAsync(plan, pair, budget))!;
+        }
+        catch (GrainDbException) when (plan.Index.FindEntries(context.Catalog.Current!) is null)
+        {
+            throw new GrainDbException(QueryStore.IndexGone);
+        }
+    }
+
+    private TimeBudget Share(int parts) => new(context.Time, budget.Left / parts);
+
+    private bool Sorts(IndexPlan plan) => query.Order is not [] && !plan.IsOrdered;
+
+    private async Task<QueryResult?> TryIndexAsync(IndexPlan plan, IndexProgress pair)
+    {
+        try
+        {
+            // A range of entries can be away although the indexer answers. Then a scan needs time too.
+            return await ByIndexAsync(plan, pair, Share(2));
+        }
+        catch (GrainDbException exception)
+        {
+            Refusal ??= plan.Index.NotReady(exception.Failure.Detail);
+            return null;
+        }
+    }
+
+    private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time)
+    {
+        if (!Sorts(plan))
+            return await ReadAsync(_request.From);
+        var page = await new SortedPage(query, context, time, cancellationToken).ReadAsync(ReadAsync, isBounded: _request.From is null);
+        return page?.Next is { } next
+            ? page with { Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt } }
+            : page;
+
+        Task<QueryResult> ReadAsync(QueryPosition? from) =>
+            new IndexPage(query, plan, pair, context, new(context.Time, time.Left), cancellationToken).ReadAsync(from?.ResumeKey);
+    }
+
+    private async Task<QueryResult?> ByScanAsync(bool isBounded) =>
+        query.Order is []
+            ? await ScanAsync(_request.From)
+            : await new SortedPage(query, context, budget, cancellationToken).ReadAsync(ScanAsync, isBounded);
+
+    private async Task<QueryResult> ScanAsync(QueryPosition? from)
+    {
+        var page = await context.Keys.ScanAsync(
+            _request.Keyspace,
+            new ScanQuery(
+                _request.Prefix,
+                ScanQuery.EndOfPrefix(_request.Prefix),
+                (from ?? _request.From)?.ReadTimestamp ?? _request.AsOf,
+                _request.Limit,
+                Reverse: false,
+                _request.KeysOnly,
+                from?.ResumeKey
+            ),
+            query.Filter,
+            _request.Consistency,
+            budget.Left,
+            cancellationToken
+        );
+        return new(
+            page,
+            page.OrThrow().ResumeKey is { } resume ? new(page.ReadTimestamp, resume, Guid.Empty, Timestamp.Zero) : null,
+            Index: null
+        );
+    }
+}

@@ -1,0 +1,100 @@
+using System.Text.Json.Nodes;
+
+namespace GrainDb.Shared.Queries;
+
+/// <summary>Builds the JSON of conditions from places and constants.</summary>
+internal static class Conditions
+{
+    /// <summary>The database takes so many values in one <c>in</c>.</summary>
+    private const int MaxListValues = 1_000;
+
+    /// <summary>Joins conditions in one flat list, because their levels are limited.</summary>
+    public static JsonObject Join(string word, params IEnumerable<JsonNode> conditions)
+    {
+        JsonNode?[] parts =
+        [
+            .. conditions
+                .SelectMany(each => each is JsonObject { Count: 1 } && each[word] is JsonArray inner ? inner.ToArray() : [each])
+                .Select(each => each?.Parent is null ? each : each.DeepClone()),
+        ];
+        return parts is [JsonObject only] ? only : new() { [word] = new JsonArray(parts) };
+    }
+
+    public static JsonObject Constant(bool holds) => Join(holds ? "and" : "or");
+
+    public static JsonObject Not(JsonObject condition) => new() { ["not"] = condition };
+
+    public static JsonObject Test(StoredPlace place, string word, JsonNode? operand)
+    {
+        var json = place.ToField();
+        json[word] = operand;
+        return json;
+    }
+
+    public static JsonObject Equal(StoredPlace place, object? value) => In(place, [value]);
+
+    public static JsonObject In(StoredPlace place, IEnumerable<object?> values)
+    {
+        if (place.PairKey is not null)
+            return Join("or", values.Select(pair => Join("and",
+                Equal(place.PartOfPair(isKey: true), Expressions.PropertyOf(pair, "Key")),
+                Equal(place.PartOfPair(isKey: false), Expressions.PropertyOf(pair, "Value")))));
+        if (place.Shape.IdParts is [var telling, .. var others])
+            return InIds(place, [.. values], place.IdPart(telling), Array.ConvertAll(others, place.IdPart));
+        return InForms(place, values.Where(value => CanHave(place, value)).SelectMany(value => place.Scalars.FormsOf(value, place.Source)));
+    }
+
+    /// <summary>The word is <c>lt</c>, <c>lte</c>, <c>gt</c> or <c>gte</c>.</summary>
+    public static JsonObject Bound(StoredPlace place, string word, object? value)
+    {
+        if (place.Scalars.Write(value, place.Source) is not { } bound)
+            return Constant(holds: false);
+        word = (place.Scalars.RoundingOf(value), word[0]) switch
+        {
+            (0, _) => word,
+            (< 0, 'l') => "lte",
+            (< 0, _) => "gt",
+            (_, 'l') => "lt",
+            _ => "gte",
+        };
+        return Join("or", Test(place.RequireOrder(), word, bound), InForms(place, place.Scalars.TextsBeyond(bound, word, place.Source)));
+    }
+
+    /// <summary>The word is <c>startsWith</c>, <c>endsWith</c> or <c>contains</c>.</summary>
+    public static JsonObject Search(StoredPlace place, string word, string part) =>
+        CanHave(place, part) ? Test(place, word, part) : Constant(holds: false);
+
+    /// <summary>One comparison becomes a path with <c>[*]</c>, which an index can have.</summary>
+    public static JsonObject Any(StoredPlace list, JsonObject ofElement)
+    {
+        var isOfPairs = list.Items.Keys is not null;
+        if (isOfPairs || ofElement.ContainsKey("any") || (string?)ofElement["path"] is not { } path || path.Contains("[*]", StringComparison.Ordinal))
+        {
+            var json = Test(list with { Missing = [] }, "any", ofElement);
+            if (isOfPairs)
+                json["as"] = "pairs";
+            return json;
+        }
+
+        ofElement["path"] = $"{list.Path}[*]{path[1..]}";
+        for (var step = 0; step < list.Missing.Length; step++)
+            (ofElement["read"]!["defaults"] as JsonArray)?.Insert(0, item: null);
+        return ofElement;
+    }
+
+    private static bool CanHave(StoredPlace place, object? value) =>
+        !place.IsUpper || value is not string text || text.AsSpan().SequenceEqual(text.ToUpperInvariant());
+
+    private static JsonObject InForms(StoredPlace place, IEnumerable<JsonNode?> forms) =>
+        Join("or", forms.Chunk(MaxListValues).Select(some => some is [var only] ? Test(place, "eq", only) : Test(place, "in", new JsonArray(some))));
+
+    /// <summary>The grains of one type share a condition.</summary>
+    private static JsonObject InIds(StoredPlace place, object?[] ids, StoredPlace telling, StoredPlace[] others) =>
+        Join(
+            "or",
+            ids.OfType<object>()
+                .GroupBy(id => string.Join(' ', others.Select(part => part.Shape.Write(id))), StringComparer.Ordinal)
+                .Select(alike => Join("and", others.Select(part => Equal(part, alike.First())).Prepend(In(telling, alike))))
+                .Append(Array.Exists(ids, id => id is null) ? Test(place, "eq", operand: null) : Constant(holds: false))
+        );
+}

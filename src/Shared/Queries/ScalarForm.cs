@@ -1,0 +1,175 @@
+using System.Globalization;
+using System.Linq.Expressions;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace GrainDb.Shared.Queries;
+
+/// <summary>How the constants of one shape look in JSON. It learns that by writing a sample.</summary>
+internal sealed class ScalarForm
+{
+    /// <summary>Below every stored time. Times that a converter for Unix times refuses are counted from here.</summary>
+    private const decimal BeforeAllTimes = -1e27m;
+
+    private static readonly DateTime SampleTime = new(2001, 2, 3, 14, 5, 6, DateTimeKind.Utc);
+    private static readonly Type[] Ordered = [typeof(string), typeof(char), typeof(bool), typeof(Guid)];
+
+    private readonly ValueShape _shape;
+    private readonly Type _type;
+
+    public ScalarForm(ValueShape shape)
+    {
+        (_shape, _type) = (shape, shape.Plain);
+        var sample = SampleOf(_type) is { } value ? ValueShape.Try(() => shape.Write(value)) : null;
+        var text = sample?.GetValueKind() == JsonValueKind.String ? (string?)sample : null;
+        IsNumber = sample?.GetValueKind() == JsonValueKind.Number;
+        IsScalar = sample is JsonValue || (!_type.IsValueType && shape.FindItems() is null && shape.TryRead("{}") is null);
+        IsTime =
+            IsInstant
+            && text?.StartsWith("2001-02-0", StringComparison.Ordinal) == true
+            && text[10..] is [] or ['T' or ' ', _, _, ':', _, _, ':', _, _, ..] and not [.., 'M'];
+        HasOrder =
+            IsTime
+            || IsNumber
+            || Array.IndexOf(Ordered, _type) >= 0
+            || (_type == typeof(DateOnly) && text == "2001-02-03")
+            || (_type == typeof(TimeOnly) && text == "14:05:06");
+        HasInfinity = sample is not null && SampleOf(_type) switch
+        {
+            double => ValueShape.Try(() => shape.Write(double.PositiveInfinity)) is not null,
+            float => ValueShape.Try(() => shape.Write(float.PositiveInfinity)) is not null,
+            _ => false,
+        };
+    }
+
+    public bool IsNumber { get; }
+
+    /// <summary>False for an object or a list.</summary>
+    public bool IsScalar { get; }
+
+    /// <summary>Whether they are texts that the database reads as times.</summary>
+    public bool IsTime { get; }
+
+    /// <summary>Whether the stored values have the order of those in C#.</summary>
+    public bool HasOrder { get; }
+
+    /// <summary>Whether the serializer can store the text <c>Infinity</c> for a number.</summary>
+    public bool HasInfinity { get; }
+
+    private bool IsInstant => _type == typeof(DateTime) || _type == typeof(DateTimeOffset);
+
+    /// <summary>Writes a constant, which C# may have widened for the comparison.</summary>
+    public JsonNode? Write(object? constant, Expression source)
+    {
+        var json = constant switch
+        {
+            null => null,
+            double or float when !double.IsFinite(Convert.ToDouble(constant, CultureInfo.InvariantCulture)) =>
+                throw Expressions.Refuse(source, "JSON has no such number; compare it with a finite one"),
+            decimal when !IsNumber && _type == typeof(decimal) => throw Expressions.Refuse(
+                source,
+                "it is stored as text, where 1.50 is not 1.5; store it as a number"
+            ),
+            _ when _type.IsInstanceOfType(constant) => WriteOwn(constant),
+            not (double or float or decimal) when _type.IsEnum => _shape.Write(Enum.ToObject(_type, constant)),
+            int code and >= char.MinValue and <= char.MaxValue when _type == typeof(char) => _shape.Write((char)code),
+            double wide when _type == typeof(float) => wide.Equals((float)wide)
+                ? _shape.Write((float)wide)
+                : throw Expressions.Refuse(source, "it is a float, so write the number as a float"),
+            int or uint or long or ulong or decimal or float or double when IsNumber => JsonNode.Parse(
+                Convert.ToString(constant, CultureInfo.InvariantCulture)!
+            ),
+            _ => throw Expressions.Refuse(source, "compare it with a value of its own type"),
+        };
+        return json is null or JsonValue
+            ? json
+            : throw Expressions.Refuse(source, "it is stored as an object or a list; compare its parts");
+    }
+
+    /// <summary>An object can only be compared with null, so any other scalar stands for it.</summary>
+    public JsonNode? WriteMissing(object? value) =>
+        value is null ? null
+        : IsScalar && ValueShape.Try(() => WriteOwn(value)) is var json and (null or JsonValue) ? json
+        : true;
+
+    /// <summary>The value of a group; null if no read would give one.</summary>
+    public object? Read(string json)
+    {
+        var node = JsonNode.Parse(json);
+        return ValueShape.Try(() =>
+            node is null ? null
+            : IsTime ? TimeOf(((DateTimeOffset)node).UtcTicks)
+            : IsInstant && IsNumber && (decimal)node < BeforeAllTimes / 2 ? TimeOf((long)((decimal)node - BeforeAllTimes))
+            : _shape.Read(json)
+        );
+    }
+
+    /// <summary>Whether a converter stores a time as an earlier one (below zero), or as a later one.</summary>
+    public int RoundingOf(object? constant) =>
+        IsInstant && !IsTime && constant is not null && Read(WriteOwn(constant)?.ToJsonString() ?? "null") is { } stored
+            ? TicksOf(stored).CompareTo(TicksOf(constant))
+            : 0;
+
+    /// <summary>All stored values that a read makes into a constant. An enum can be a name or a number.</summary>
+    public IEnumerable<JsonNode?> FormsOf(object? constant, Expression source)
+    {
+        var written = Write(constant, source);
+        if (!_type.IsEnum || constant is null or double or float or decimal)
+            return RoundingOf(constant) == 0 ? [written] : [];
+        var value = (Enum)Enum.ToObject(_type, constant);
+        string[] others = [value.ToString("D"), $"\"{value}\"", $"\"{JsonNamingPolicy.CamelCase.ConvertName(value.ToString())}\""];
+        return others
+            .Where(json => value.Equals(Enum.IsDefined(_type, value) ? _shape.TryRead(json) : Read(json)))
+            .Select(json => JsonNode.Parse(json))
+            .Prepend(written)
+            .DistinctBy(json => json?.ToJsonString(), StringComparer.Ordinal);
+    }
+
+    /// <summary>The values that can be stored as texts among numbers, and that lie beyond a bound.</summary>
+    public IEnumerable<JsonNode?> TextsBeyond(JsonNode bound, string word, Expression source)
+    {
+        var side = word[0] == 'l' ? -1 : 1;
+        if (!_type.IsEnum)
+            return HasInfinity ? [side < 0 ? "-Infinity" : "Infinity"] : [];
+        return Enum.GetValuesAsUnderlyingType(_type)
+            .Cast<object>()
+            .Where(each => side * Convert.ToDecimal(each, CultureInfo.InvariantCulture).CompareTo((decimal)bound) >= (word[^1] == 'e' ? 0 : 1))
+            .SelectMany(each => FormsOf(each, source).Skip(1));
+    }
+
+    /// <summary>A converter can write the numbers of an enum as text only where they have names.</summary>
+    private static object? SampleOf(Type type) =>
+        Array.Find<object>(
+            [SampleTime, new DateTimeOffset(SampleTime), DateOnly.FromDateTime(SampleTime), TimeOnly.FromDateTime(SampleTime), "a"],
+            each => each.GetType() == type
+        ) ?? (type.IsEnum && Enum.GetNames(type) is [var first, ..] ? Enum.Parse(type, first) : Expressions.DefaultOf(type));
+
+    private static long TicksOf(object time) =>
+        time switch
+        {
+            DateTime { Kind: DateTimeKind.Local } local => local.ToUniversalTime().Ticks,
+            DateTime other => other.Ticks,
+            _ => ((DateTimeOffset)time).UtcTicks,
+        };
+
+    private object TimeOf(long ticks) =>
+        _type == typeof(DateTime) ? new DateTime(ticks, DateTimeKind.Utc) : (object)new DateTimeOffset(ticks, TimeSpan.Zero);
+
+    private JsonNode? WriteOwn(object value)
+    {
+        if (!IsInstant)
+            return _shape.Write(value);
+        var json = ValueShape.Try(() => _shape.Write(value));
+        if (!IsTime)
+            return json ?? (BeforeAllTimes + TicksOf(value));
+
+        // A converter can drop the fraction or the hours, which a comparison needs. Its choice of the zone stays.
+        var (whole, text) = (((IFormattable)value).ToString("O", CultureInfo.InvariantCulture), (string?)json);
+        return text switch
+        {
+            null => whole,
+            { Length: < 19 } => whole[..27],
+            _ => $"{text[..19]}{whole[19..27]}{text.AsSpan(19).TrimStart(".0123456789")}",
+        };
+    }
+}
