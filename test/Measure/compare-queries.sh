@@ -86,7 +86,7 @@ compare() { # loads...
         while read -ra words <&3; do
             if [ "$round" -gt 0 ]; then
                 "${words[@]}" "${SECS:-4}" >>"$scratch/result ${words[*]}"
-            elif [[ ${words[*]} =~ ^(filter|indexed_puts|load.*64)$ ]]; then # their leaders can be different nodes
+            elif [[ ${words[*]} =~ ^(filter|indexed_puts|load.*64|load.*small.1)$ ]]; then # their leaders can be different nodes
                 "${words[@]}" "${WARM:-15}" >/dev/null
             fi
         done 3< <(rotated "$round" "$@")
@@ -112,8 +112,13 @@ echo "SELECT * FROM orders WHERE (json -> 'total')::numeric < 2" >"$scratch/filt
 printf '%s\n' "\set n random(0, ${size[large]} / 20 - 1)" \
     "SELECT * FROM orders WHERE json ->> 'customer' = 'c' || :n" >"$scratch/query"
 
+sql -c "CREATE TABLE small AS $(orders "${size[small]}")" -c 'VACUUM ANALYZE small'
+echo "SELECT * FROM small ORDER BY (json -> 'total')::numeric DESC LIMIT 20" >"$scratch/order"
+echo "SELECT json ->> 'paid', count(*), sum((json -> 'total')::numeric) FROM small GROUP BY 1" >"$scratch/sums"
+
 echo "$(nproc) cores, ${size[large]} keys"
 compare filter 'postgres filter 1'
+compare 'load order small 1' 'postgres order 1' 'load sums small 1' 'postgres sums 1'
 build plain && ask keyspaces/plain/indexes/customers -X DELETE # warms the code
 build small
 build large

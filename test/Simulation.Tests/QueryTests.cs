@@ -27,6 +27,14 @@ public sealed class QueryTests
         Progress.Exceeds(Some * 10, results.Sum(each => each.Run.RowsByScan), "rows by a scan");
     }
 
+    [LongFact]
+    public void Indexes_of_the_last_release_are_widened_under_writers_and_queries()
+    {
+        using var made = DeliberateErrors.Make(typeof(IndexFaults), nameof(IndexFaults.BuildsNarrow));
+
+        Assert.All(Enumerable.Range(Effort.FirstSeed, 20), seed => Assert.Null(QueryRun.One(seed, Trace.None).Violation));
+    }
+
     [LongTheory]
     [InlineData(nameof(IndexFaults.NoDoing), 5, "has other entries")]
     [InlineData(nameof(IndexFaults.NoRowCheck), 2, "has other entries")]

@@ -89,6 +89,8 @@ internal sealed class ScalarForm
     /// <summary>An object can only be compared with null, so any other scalar stands for it.</summary>
     public JsonNode? WriteMissing(object? value) =>
         value is null ? null
+        : !HasInfinity && value is double.PositiveInfinity or float.PositiveInfinity ? JsonNode.Parse("1e999")
+        : !HasInfinity && value is double.NegativeInfinity or float.NegativeInfinity ? JsonNode.Parse("-1e999")
         : IsScalar && ValueShape.Try(() => WriteOwn(value)) is var json and (null or JsonValue) ? json
         : true;
 

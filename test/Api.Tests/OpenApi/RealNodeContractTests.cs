@@ -153,6 +153,9 @@ public sealed class RealNodeContractTests : IDisposable
         await SendAsync("PUT /v1/keyspaces/s/indexes/i", """{"suffix":"k","fields":[{"path":"$.n","default":0}]}""");
         await SendAsync("POST /v1/query/s", """{"limit":1,"where":{"not":{"or":[{"path":"$.x","in":[1,"a"]}]}}}""");
         await SendAsync("POST /v1/query/s", """{"count":true}""");
+        await SendAsync("POST /v1/query/s", """{"groupBy":{"path":"$.x"},"sum":{"path":"$.n","read":{"refs":true}}}""");
+        await SendAsync("POST /v1/query/s", """{"sum":{"path":"$.n"},"where":{"path":"$","any":{"and":[]}}}""");
+        await SendAsync("POST /v1/query/s", """{"orderBy":[{"path":"$.x","as":"caseless"},{"path":"$.n"}]}""");
         await SendAsync("GET /v1/keyspaces/s/indexes");
         await SendAsync("GET /v1/keyspaces/s/indexes/i");
         await SendAsync("DELETE /v1/keyspaces/s/indexes/i");

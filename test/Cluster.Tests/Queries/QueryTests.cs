@@ -34,11 +34,7 @@ public sealed class QueryTests : IAsyncLifetime
             ("2", 3, false),
             (Shop.TotalsOf(scanned), scanned.GetProperty("examined").GetInt32(), scanned.TryGetProperty("index", out _))
         );
-        Assert.Contains(
-            Shop.Index.Replace('\'', '"'),
-            Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"),
-            StringComparison.Ordinal
-        );
+        Assert.Equal(("10 2 1", "2 1"), (await _shop.TotalsAsync(), await _shop.TotalsAsync(await _shop.CursorAsync())));
         await _shop.SendAsync($"GET {_shop.IndexPath}", 404);
 
         await _shop.CreateIndexAsync();
@@ -85,6 +81,65 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [LongFact]
+    public async Task A_cursor_goes_on_with_other_bounds_and_a_scan_counts_what_is_no_json()
+    {
+        await _shop.SendAsync("PUT /v1/kv/shop/o/marked", 201, "\uFEFF{'total':5}");
+        await _shop.SendAsync("PUT /v1/kv/shop/o/cut", 201, "{'total':");
+
+        var first = await _shop.QueryAsync($"{Shop.Ordered},'limit':1,'where':{{'path':'$.total','gt':0}}");
+
+        var cursor = $",'cursor':'{Text(first, "cursor")}'";
+        Assert.Equal(2, first.GetProperty("passedOver").GetInt32());
+        Assert.Equal("2", await _shop.TotalsAsync($"{cursor},'where':{{'path':'$.total','gt':1}}"));
+        await _shop.QueryAsync($"{Shop.Ordered}{cursor},'where':{{'path':'$.total','lt':1}}", 400);
+    }
+
+    [LongFact]
+    public async Task A_page_ends_before_a_group_too_many_and_before_its_sum_overflows()
+    {
+        await _shop.PutAsync(Enumerable.Range(1, 4_000));
+        for (var number = 0; number < 4; number++)
+            await _shop.SendAsync($"PUT /v1/kv/shop/o/big{number}", 201, "{'total':7e28}");
+
+        await CheckAsync();
+        await _shop.CreateIndexAsync();
+        await CheckAsync();
+
+        async Task CheckAsync()
+        {
+            var pages = await _shop.PagesAsync(",'groupBy':{'path':'$.total'},'sum':{'path':'$.total'}");
+            var groups = pages.ConvertAll(page => page.GetProperty("groups"));
+
+            Assert.Equal(QueryLimits.MaxGroups, groups.Max(each => each.GetArrayLength()));
+            Assert.Equal(
+                Enumerable.Range(1, 4_000).Select(total => (decimal)total).Concat(Enumerable.Repeat(7e28m, 4)),
+                groups.SelectMany(each => each.EnumerateArray()).Select(group => group.GetProperty("sum").GetDecimal()).Order());
+        }
+    }
+
+    [LongFact]
+    public async Task The_shortest_way_wins()
+    {
+        const string Active = "{'path':'$.active','eq':null}";
+        var shop = new Shop(_cluster, _cluster.Nodes[0], "default");
+        await shop.PutAsync(Enumerable.Range(1, 1_500));
+        await shop.SendAsync("PUT /v1/keyspaces/default/indexes/active", 201, "{'prefix':'o/','fields':[{'path':'$.active'}]}");
+        await shop.CreateIndexAsync();
+        await _cluster.UntilAsync(async () => await WayAsync("o/", Active) == "active 1500");
+
+        Assert.Equal("totals 1", await WayAsync("o/", $"{Active},{{'path':'$.total','eq':7}}"));
+        Assert.Equal("totals 2", await WayAsync("o/", $"{Active},{{'path':'$.total','in':[7,900]}}"));
+        Assert.Equal(" 11", await WayAsync("o/77", "{'path':'$.total','gt':0}"));
+        Assert.Equal("totals 9", await WayAsync("o/7", "{'path':'$.total','lt':10}"));
+
+        async Task<string> WayAsync(string prefix, string conditions)
+        {
+            var page = await shop.QueryAsync($"'prefix':'{prefix}','count':true,'where':{{'and':[{conditions}]}}");
+            return $"{(page.TryGetProperty("index", out var index) ? index.GetString() : "")} {page.GetProperty("examined")}";
+        }
+    }
+
+    [LongFact]
     public async Task Entries_follow_the_settings_of_their_keyspace_and_go_with_it()
     {
         await _shop.CreateIndexAsync();
@@ -103,8 +158,13 @@ public sealed class QueryTests : IAsyncLifetime
     {
         const int Keys = QueryLimits.MaxExaminedKeys + 5_000;
         foreach (var totals in Enumerable.Range(1, Keys).Chunk(5_000))
+        {
+            if (totals[0] == QueryLimits.MaxExaminedKeys + 1)
+                Assert.Equal("100000 99999", await _shop.TotalsAsync(",'limit':2"));
             await _shop.PutAsync(totals);
+        }
 
+        Assert.Contains(Shop.Index.Replace('\'', '"'), Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"), StringComparison.Ordinal);
         await CountAsync();
         await _shop.CreateIndexAsync();
         await CountAsync();
@@ -130,6 +190,7 @@ public sealed class QueryTests : IAsyncLifetime
         await backups.RestoreAsync(new("all", moment, "shop", "copy"));
 
         var copy = new Shop(_cluster, _cluster.Nodes[0], "copy");
+        Assert.Equal("10 2 1", await copy.TotalsAsync());
         await copy.UntilReadyAsync();
         await copy.PutAsync(7);
         Assert.Equal(("10 7 2 1", "10 5 2 1"), (await copy.TotalsAsync(), await _shop.TotalsAsync()));
@@ -157,7 +218,7 @@ public sealed class QueryTests : IAsyncLifetime
         await single.PutAsync(3);
 
         Assert.Equal("1 2 3", Shop.TotalsOf(await single.QueryAsync(Shop.Filtered)));
-        Assert.Equal("index_not_ready", Text(await single.QueryAsync(Shop.Ordered, 503), "code"));
+        Assert.Equal("3 2 1", await single.TotalsAsync());
         Assert.True((await single.SendAsync($"GET {single.IndexPath}", 200)).TryGetProperty("problem", out _));
         var (recovery, request) = (_cluster.Service<IRecovery>(kept.Index), new RecoveryRequest([lost.Name], null));
         await recovery.RecoverAsync(request, (await recovery.PreviewAsync(request, Token)).Plan, Token);
@@ -193,6 +254,7 @@ public sealed class QueryTests : IAsyncLifetime
         );
 
         Assert.Equal(3, (await _shop.CountPagesAsync()).Sum());
+        Assert.Equal("10 2 1", await _shop.TotalsAsync());
         ballast.ForEach(account => account.Close());
         Assert.Equal("10 2 1", await _shop.TotalsAsync());
     }

@@ -64,16 +64,18 @@ internal sealed class Shop(GrainDbCluster cluster, ClusterNode node, string keys
         );
 
     /// <summary>The count of each page of <see cref="Filtered"/>.</summary>
-    public async Task<List<int>> CountPagesAsync()
+    public async Task<List<int>> CountPagesAsync() => (await PagesAsync("")).ConvertAll(page => page.GetProperty("count").GetInt32());
+
+    public async Task<List<JsonElement>> PagesAsync(string members)
     {
-        var counts = new List<int>();
+        var pages = new List<JsonElement>();
         for (var more = ""; more is not null; )
         {
-            var page = await QueryAsync($"{Filtered},'count':true{more}");
-            counts.Add(page.GetProperty("count").GetInt32());
+            var page = await QueryAsync($"{Filtered},'count':true{members}{more}");
+            pages.Add(page);
             more = page.TryGetProperty("cursor", out var cursor) ? $",'cursor':'{cursor}'" : null;
         }
 
-        return counts;
+        return pages;
     }
 }

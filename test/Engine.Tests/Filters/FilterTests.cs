@@ -45,20 +45,15 @@ public sealed class FilterTests
                     )
                 )
                 {
-                    var found = wanted
-                        .SelectMany(key => plan.Index.Layout.EntriesOf(Bytes(key), documents[key]))
-                        .Where(entry => plan.Intervals.Any(each => !each.Within(new(entry, [.. entry, 0])).IsEmpty))
-                        .Order(ByteOrder.Instance)
-                        .Select(entry => Encoding.UTF8.GetString(plan.Index.Layout.KeyOf(entry).Span));
-                    if (query.Request.OrderBy is { } order)
+                    var found = plan.Lanes.SelectMany(lanes => wanted
+                        .Select(key => (Key: key, Position: plan.PositionOf(Bytes(key), documents[key])))
+                        .Where(row => plan.Index.Layout.EntriesOf(Bytes(row.Key), documents[row.Key], plan.NeedsWideIndex).Any(entry => lanes.Exists(lane => Gives(lane, entry, row.Position))))
+                        .OrderBy(row => row.Position, ByteOrder.Instance)
+                        .Select(row => row.Key));
+                    if (plan.IsOrdered)
                         Assert.Equal(
-                            wanted.OrderBy(
-                                key => JsonElement.Parse(documents[key]),
-                                Comparer<JsonElement>.Create(
-                                    (left, right) => QueryModel.Order(JsonElement.Parse(order), left, right)
-                                )
-                            ),
-                            found
+                            QueryModel.Sort(JsonElement.Parse(query.Request.OrderBy), wanted, key => JsonElement.Parse(documents[key])),
+                            query.Order[0].IsDescending ? found.Reverse() : found
                         );
                     else
                         Assert.Equal(wanted, found.Order(StringComparer.Ordinal));
@@ -76,13 +71,13 @@ public sealed class FilterTests
         foreach (var random in Seeds)
         {
             var draw = new RandomQueries(random);
-            var inner = draw.Condition(depth: 2);
-            var always = QueryParser.ReadWhere(Bytes($$"""{"or":[{{inner}},{"not":{{inner}}}]}"""));
+            var inner = draw.Condition(depth: 2).Replace("\"ignoreCase", "\"refs\":true,\"ignoreCase", StringComparison.Ordinal);
+            var always = new QueryParser().ReadCondition(Bytes($$"""{"or":[{{inner}},{"not":{{inner}}}]}"""));
             for (var count = 0; count < 50; count++)
             {
                 byte[] value =
                 [
-                    .. Bytes(draw.Document())
+                    .. Bytes(draw.Any(draw.Document(), """{"$id":"1","a":{"$ref":"1"},"b":[{"$ref":"1"}]}"""))
                         .Select(each =>
                             random.Next(20) > 0 ? each : draw.Any([.. "\"\\{}[],:.e-u0 "u8, byte.MaxValue])
                         ),
@@ -101,6 +96,15 @@ public sealed class FilterTests
     [InlineData("{'path':'$[-1]','eq':1}", "$.where.path needs")]
     [InlineData("{'path':'$[*][*]','eq':1}", "$.where.path can have only one")]
     [InlineData("{'path':'$.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a','eq':1}", "$.where.path has more than 16")]
+    [InlineData("{'path':'$.tags.*','eq':1}", "$.where.path has a wildcard")]
+    [InlineData("{'path':'$.tags.length()','gt':1}", "$.where.path has a wildcard, function")]
+    [InlineData("{'path':'$.\\'a b\\'','eq':1}", "$.where.path has a wildcard, function, quote")]
+    [InlineData("{'path':'$[\\'a\\\\','eq':1}", "$.where.path needs")]
+    [InlineData("{'path':'$[\\'\\\\ud800\\']','eq':1}", "$.where.path needs")]
+    [InlineData("{'path':'$','as':'count','eq':'1'}", "$.where.eq must be a number")]
+    [InlineData("{'path':'$','any':{'path':'$','contains':1}}", "$.where.any.contains must be a string")]
+    [InlineData("{'path':'$','any':{'and':[]},'eq':1}", "$.where has the unknown member 'eq'")]
+    [InlineData("{'path':'$.a','read':{'defaults':[1,2]},'eq':1}", "$.where.read.defaults has 2")]
     [InlineData("{'path':'$'}", "$.where needs one of eq")]
     [InlineData("{'eq':1}", "$.where needs a path")]
     [InlineData("{'or':[{'path':'$','eq':1},{'path':'$','like':1}]}", "$.where.or[1] has the unknown member 'like'")]
@@ -108,7 +112,7 @@ public sealed class FilterTests
     [InlineData("{'and':[],'path':'$'}", "$.where has 'and', so")]
     [InlineData("{'not':{'path':'$','in':[1,[]]}}", "$.where.not.in[1] must be a string, a number")]
     [InlineData("{'path':'$','lt':true}", "$.where.lt must be a number")]
-    [InlineData("{'path':'$','as':'time','lt':'2030-01-31'}", "$.where.lt must be a time")]
+    [InlineData("{'path':'$','as':'time','lt':'2030-01'}", "$.where.lt must be a time")]
     [InlineData("{'path':'$','as':'time','startsWith':'2'}", "$.where.startsWith cannot")]
     public void A_wrong_condition_names_its_place(string json, string refusal) =>
         Assert.StartsWith(refusal, RefusalOf(json), StringComparison.Ordinal);
@@ -141,12 +145,14 @@ public sealed class FilterTests
     [InlineData("[1]", false, "07")]
     [InlineData("\"1970-01-01t00:59:60.00000009+00:59\"", true, "050A5FF37BE4168600")]
     public void Sort_keys_keep_their_format(string json, bool isTime, string hex) =>
-        Assert.Equal(hex, Convert.ToHexString(SortKey.Of(Bytes(json), isTime, QueryLimits.EntryFieldLength)));
+        Assert.Equal(hex, Convert.ToHexString(SortKey.Of(Bytes(json), isTime ? Reading.Time : Reading.Value, QueryLimits.EntryFieldLength)));
+
+    private static bool Gives(EntryLane lane, byte[] entry, byte[] position) => !lane.Entries.Within(new(entry, [.. entry, 0])).IsEmpty && lane.PositionOf(entry).SequenceEqual(position);
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     private static string? RefusalOf(string json) =>
-        ((GrainDbException?)Record.Exception(() => QueryParser.ReadWhere(Bytes(json.Replace('\'', '"')))))
+        ((GrainDbException?)Record.Exception(() => new QueryParser().ReadCondition(Bytes(json.Replace('\'', '"')))))
             ?.Failure
             .Detail;
 }

@@ -10,7 +10,7 @@ public sealed class SagaPathTests
 {
     private const string Document = """
         {"lines":[{"sku":"apple"},{"sku":"pear"}],"grid":[[1,2],[3]],"0":"zero","first name":"Ada",
-         "form[0]":"whole","form":["element"]}
+         "form[0]":"whole","form":["element"],"a.b":[{"*":7}]}
         """;
 
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
@@ -25,6 +25,8 @@ public sealed class SagaPathTests
     [InlineData(".lines[0][0]", "null", "null")]
     [InlineData(".lines.sku", "null", "null")]
     [InlineData(".absent[0]", "null", "null")]
+    [InlineData("[\"a.b\"][0][\"*\"]", "7", "null")]
+    [InlineData(".lines[1][\"sku\"]", "\"pear\"", "null")]
     [InlineData(".0", "\"zero\"", "\"zero\"")]
     [InlineData(".first name", "\"Ada\"", "\"Ada\"")]
     [InlineData(".form[0]", "\"whole\"", "\"whole\"")]

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 
 namespace GrainDb.Providers.Tests.Queries;
@@ -11,6 +12,26 @@ public enum Stage
 
 [GenerateSerializer]
 public sealed record Position(string Sku, int Amount);
+
+[GenerateSerializer]
+public sealed class Address
+{
+    [Id(0)]
+    public string? Country { get; set; }
+
+    [Id(1)]
+    public bool IsChecked { get; set; }
+
+    [Id(2)]
+    public int Floor { get; set; } = 1;
+}
+
+public sealed record EarlierAddress(string? Country);
+
+public sealed record EarlierPosition(string Sku);
+
+/// <summary>It has fewer members, and stores <see cref="Named"/> as a number.</summary>
+public sealed record EarlierPurchase(string? Customer, Stage Named, DateTimeOffset Placed, List<EarlierPosition> Lines, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EarlierAddress? Address, bool IsOpen = true);
 
 /// <summary>Has a member for each trap of a serializer. It is not sealed, so it gets our converter.</summary>
 [GenerateSerializer]
@@ -57,6 +78,21 @@ public record Purchase
     [Id(12)]
     public long Created { get; set; } = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
+    [Id(13)]
+    public Address? Address { get; set; } = new() { Country = "ada", Floor = 2 };
+
+    [Id(14)]
+    public List<string> Roles { get; set; } = ["ada"];
+
+    [Id(15)]
+    public Dictionary<string, Position> Stock { get; set; } = [];
+
+    [Id(16)]
+    public ImmutableArray<int[]> Grid { get; set; } = [];
+
+    [Id(17), JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+    public HashSet<int> Sizes { get; } = [];
+
     public bool IsOpen => !IsPaid;
 
     [JsonIgnore, Newtonsoft.Json.JsonIgnore]
@@ -65,4 +101,5 @@ public record Purchase
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(Purchase))]
+[JsonSerializable(typeof(EarlierPurchase))]
 internal sealed partial class PurchaseJson : JsonSerializerContext;

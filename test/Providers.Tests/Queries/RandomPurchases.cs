@@ -7,8 +7,10 @@ internal sealed class RandomPurchases(Random random)
 {
     private static readonly ParameterExpression Root = Expression.Parameter(typeof(Purchase), "p");
 
-    public Purchase Next() =>
-        new()
+    public Purchase Next()
+    {
+        Position[] shared = [new(Text(), Number()), new(Text(), Number())];
+        return new()
         {
             Customer = Any(Text(), Text(), null),
             Total = Number(),
@@ -20,27 +22,53 @@ internal sealed class RandomPurchases(Random random)
             Named = (Stage)Number(),
             Placed = Time(),
             Tags = [.. Enumerable.Range(0, Number()).Select(_ => Text())],
-            Lines = Enumerable.Range(0, Number()).Select(_ => new Position(Text(), Number())).ToList(),
-            Gift = Any(new Position(Text(), Number()), null),
+            Lines = Several(() => Any(shared)).ToList(),
+            Gift = Any(shared[0], null),
+            Address = Any(new Address { Country = Any(Text(), null), IsChecked = Any(true, false), Floor = Number() }, null),
+            Roles = [.. Several(Text)],
+            Stock = Several(Text).Distinct().ToDictionary(key => key, _ => Any(shared)),
+            Grid = [.. Several(() => Several(Number))],
+            Sizes = { Number(), Number() },
         };
+    }
 
-    public Expression<Func<Purchase, bool>> Condition() =>
-        Expression.Lambda<Func<Purchase, bool>>(Part(depth: 2), Root);
+    public EarlierPurchase NextEarlier() =>
+        new(Any(Text(), null), (Stage)Number(), Time(), [.. Several(() => new EarlierPosition(Text()))], Any(new EarlierAddress(Any(Text(), null)), null));
 
-    private Expression Part(int depth) =>
-        random.Next(depth == 0 ? 1 : 6) switch
+    /// <summary>Each round has every kind of comparison, and some random trees of them.</summary>
+    public IEnumerable<(Expression<Func<Purchase, bool>> Condition, Func<Purchase, bool> Holds)> Conditions(int rounds) =>
+        Enumerable.Range(0, rounds)
+            .SelectMany(_ => Comparisons().Select(Leaf).Concat(Enumerable.Range(0, 2 * rounds).Select(_ => Part(depth: 2))))
+            .Select(each => (Expression.Lambda<Func<Purchase, bool>>(each.Body, Root), each.Holds));
+
+    /// <summary>Where one of these comparisons meets null or a missing item, <c>?.</c> would make it false.</summary>
+    private static Drawn Leaf(Expression<Func<Purchase, bool>> comparison)
+    {
+        var guarded = Expression.TryCatch(comparison.Body, Expression.Catch(typeof(SystemException), Expression.Constant(false)));
+        return new(new SameRoot().Visit(comparison.Body), comparison.Update(guarded, comparison.Parameters).Compile());
+    }
+
+    private Drawn Part(int depth)
+    {
+        if (depth == 0)
+            return Leaf(Any(Comparisons()));
+        var (one, other) = (Part(depth - 1), Part(random.Next(depth)));
+        return random.Next(3) switch
         {
-            3 => Expression.AndAlso(Part(depth - 1), Part(depth - 1)),
-            4 => Expression.OrElse(Part(depth - 1), Part(depth - 1)),
-            5 => Expression.Not(Part(depth - 1)),
-            _ => new SameRoot().Visit(Comparison().Body),
+            0 => new(Expression.AndAlso(one.Body, other.Body), p => one.Holds(p) && other.Holds(p)),
+            1 => new(Expression.OrElse(one.Body, other.Body), p => one.Holds(p) || other.Holds(p)),
+            _ => new(Expression.Not(one.Body), p => !one.Holds(p)),
         };
+    }
 
-    private Expression<Func<Purchase, bool>> Comparison()
+#pragma warning disable CA1860, CA1862, MA0020, MA0029 // Users write these forms too.
+    private Expression<Func<Purchase, bool>>[] Comparisons()
     {
         var (number, text, maybe, time, other) = (Number(), Text(), Any(Text(), null), Time(), Next());
         (string?[] texts, Stage[] stages, List<int> numbers) = ([text, maybe], [other.Stage], [number, Number()]);
-        return Any<Expression<Func<Purchase, bool>>>(
+        var anyCase = new HashSet<string?>(texts, StringComparer.OrdinalIgnoreCase);
+        var how = Any(StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase);
+        return [
             p => p.Customer == maybe,
             p => text != p.Customer,
             p => maybe == null || (p.Customer != null && p.Customer.StartsWith(maybe, StringComparison.Ordinal)),
@@ -67,18 +95,62 @@ internal sealed class RandomPurchases(Random random)
             p => p.Tags.Contains(text),
             p => p.Lines.Any(line => line.Amount <= number),
             p => p.Lines.Any(line => line.Sku != text),
-            p => p.Gift != null && p.Gift.Amount == number
-        );
+            p => p.Gift != null && p.Gift.Amount == number,
+            p => p.Gift!.Amount <= number,
+            p => p.Tries == number && numbers.Contains(p.Total),
+            p => p.Address == null,
+            p => p.Address!.Country == text,
+            p => p.Address!.Floor == number,
+            p => !p.Address!.IsChecked == true,
+            p => p.Total == number == other.IsPaid,
+            p => p.Total.Equals(number) || p.Named.Equals(other.Named) || p.Created.Equals((object)number),
+            p => string.Equals(maybe, p.Customer, how),
+            p => p.Customer!.Contains(text, how),
+            p => p.Customer!.StartsWith(text, how),
+            p => p.Customer!.EndsWith(text, how),
+            p => p.Customer!.ToLowerInvariant() == text,
+            p => p.Customer!.ToUpperInvariant().Contains(text),
+            p => p.Customer!.Trim() == text,
+            p => string.IsNullOrEmpty(p.Customer),
+            p => string.IsNullOrWhiteSpace(p.Customer),
+            p => anyCase.Contains(p.Customer),
+            p => texts.Any(each => p.Tags.Contains(each, StringComparer.OrdinalIgnoreCase)),
+            p => p.Tags.Any(),
+            p => p.Tags.Length > number,
+            p => p.Tags[number] == text,
+            p => p.Lines.Count == number,
+            p => p.Lines[1].Amount <= number,
+            p => p.Lines.Any(line => numbers.Contains(line.Amount)),
+            p => p.Lines.Any(line => line.Amount == number && line.Sku != text),
+            p => p.Lines.All(line => line.Amount >= number),
+            p => p.Lines.Where(line => line.Amount == number).Select(line => line.Sku).Contains(text),
+            p => p.Roles.Contains("ada"),
+            p => p.Roles.Contains(text),
+            p => p.Roles.TrueForAll(role => role.StartsWith('a')),
+            p => p.Stock.ContainsKey(text),
+            p => p.Stock[text].Amount <= number,
+            p => p.Stock.Count == number,
+            p => p.Stock.Values.Any(line => line.Amount == number),
+            p => p.Stock.Any(pair => pair.Key != text && pair.Value.Amount > 0),
+            p => p.Grid.IsEmpty,
+            p => p.Grid.Any(row => row.Contains(number)),
+            p => p.Sizes.Contains(number),
+        ];
     }
+#pragma warning restore CA1860, CA1862, MA0020, MA0029
+
+    private T[] Several<T>(Func<T> draw) => [.. Enumerable.Range(0, Number()).Select(_ => draw())];
 
     private T Any<T>(params T[] items) => items[random.Next(items.Length)];
 
     private int Number() => random.Next(3);
 
-    private string Text() => Any("", "ad", "ada", "Ada", "é\"}+");
+    private string Text() => Any("", "ad", "ada", "Ada", " ", "Σ", "σ", "ς", "é\"}+");
 
     private DateTimeOffset Time() =>
         DateTimeOffset.UnixEpoch.AddSeconds(Number() / 2.0).ToOffset(TimeSpan.FromHours(Number()));
+
+    private sealed record Drawn(Expression Body, Func<Purchase, bool> Holds);
 
     private sealed class SameRoot : ExpressionVisitor
     {

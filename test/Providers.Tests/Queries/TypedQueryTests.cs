@@ -5,11 +5,12 @@ using GrainDb.Server;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Transactions;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 
-/// <summary>A translated condition finds the values for which the same C# is true, with each serializer.</summary>
+/// <summary>Pages, indexes and refusals of typed queries. <see cref="TranslationTests"/> has their conditions.</summary>
 public sealed class TypedQueryTests(Hosts hosts) : IDisposable
 {
     private const int Values = 20;
@@ -18,13 +19,10 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
     private readonly RandomPurchases _draw = new(new(Effort.FirstSeed));
     private readonly string _name = $"q{NewName()}";
 
-    private IEnumerable<Expression<Func<Purchase, bool>>> Conditions =>
-        Enumerable.Range(0, Effort.Of(40, 1500)).Select(_ => _draw.Condition());
-
     public void Dispose() => _client.Dispose();
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task The_client_and_the_silo_find_what_the_expression_finds(bool isGenerated)
+    public async Task The_client_continues_a_page_of_the_silo(bool isGenerated)
     {
         var (type, database) = (PurchaseJson.Default.Purchase, hosts[Way.OwnNode].GetRequiredService<LocalDatabase>());
         var remote = isGenerated ? _client.Keyspace("default", type) : _client.Keyspace<Purchase>("default");
@@ -38,19 +36,6 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
             local.CreateIndexAsync($"{_name}-sku", _name, [p => p.Lines.Select(line => line.Amount)], Token)
         );
 
-        foreach (var condition in Conditions)
-        {
-            var holds = condition.Compile();
-            var wanted = all.Where(each => holds(each.Value)).Select(each => each.Key).ToHashSet();
-            var found = await remote
-                .Query(_name)
-                .Where(condition)
-                .Select(each => each.Key.ToString())
-                .ToListAsync(Token);
-            Assert.True(wanted.SetEquals(found), $"{condition}");
-            Assert.Equal(wanted.Count, await local.Query(_name).Where(condition).CountAsync(Token));
-        }
-
         var first = await local.Query(_name).Where(p => !p.IsPaid).OrderBy(p => p.Placed).PageAsync(1, null, Token);
         var rest = await remote
             .Query(_name)
@@ -61,6 +46,7 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
             all.Where(each => !each.Value.IsPaid).OrderBy(each => each.Value.Placed).Select(each => each.Key),
             [first.Items[0].Key, .. rest.Items.Select(each => each.Key.ToString())]
         );
+        Assert.Equal((_name, _name, 1L), (first.Index, rest.Index, first.Examined));
         await Task.WhenAll(local.DeleteIndexAsync(_name, Token), remote.DeleteIndexAsync($"{_name}-sku", Token));
         await Assert.ThrowsAsync<ArgumentException>(() => remote.DeleteIndexAsync("..", Token));
     }
@@ -79,13 +65,7 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
         var query = states.Query<INoteGrain, Purchase>("order");
         await states.CreateIndexAsync<INoteGrain, Purchase>("by-total", "order", [p => p.Total, p => p.Placed], Token);
 
-        foreach (var condition in Conditions)
-        {
-            var holds = condition.Compile();
-            var found = await query.Where(condition).Select(each => each.Id).ToHashSetAsync(null, Token);
-            Assert.True(found.SetEquals(all.Keys.Where(id => holds(all[id]))), $"{condition}");
-        }
-
+        Assert.Equal(all.Keys.Order(), await query.Select(each => each.Id).Order().ToListAsync(Token));
         var newest = await query.Where(p => p.Total == 0).OrderByDescending(p => p.Placed).FirstOrDefaultAsync(Token);
         Assert.Equal(all.Values.Where(p => p.Total == 0).Max(p => (DateTimeOffset?)p.Placed), newest?.State.Placed);
         await states.DeleteIndexAsync("by-total", Token);
@@ -124,10 +104,26 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
     }
 
     [Fact]
+    public async Task A_state_with_another_type_storage_or_name_is_refused()
+    {
+        var states = hosts[Way.OwnNode].GetRequiredService<IGrainStateQueries>();
+        var others = hosts[Way.OwnNode].GetRequiredKeyedService<IGrainStateQueries>("new");
+        await hosts.Grain<INoteGrain>(Way.OwnNode).WriteAsync(_name);
+
+        await RefusedAsync("as TransactionalStateRecord<Note> in", () => states.Query<IPage, Note>("page"));
+        await RefusedAsync("in the storage 'Default'", () => others.Query<INoteGrain, Note>("note"));
+        await RefusedAsync("Their Note is 'note'", () => states.Query<INoteGrain, Note>("ntoe"));
+        Assert.Equal(0, await states.Query<IPage, TransactionalStateRecord<Note>>("page").Where(each => each.CommittedState.Text == _name).CountAsync(Token));
+
+        static async Task RefusedAsync(string advice, Func<StateQuery<Note>> query) =>
+            Assert.Contains(advice, (await Assert.ThrowsAsync<ArgumentException>(() => query().CountAsync(Token))).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void What_would_get_another_meaning_is_refused_by_name()
     {
-        var sorted = new SortedSet<string?>(StringComparer.OrdinalIgnoreCase);
-        var anyCase = new HashSet<string?>(StringComparer.OrdinalIgnoreCase);
+        var sorted = new SortedSet<string?>(StringComparer.InvariantCulture);
+        var anyCase = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase).Keys;
         (Expression<Func<Purchase, bool>>, string)[] refused =
         [
             (p => p.Total + 1 > 2, "p.Total + 1"),
@@ -139,12 +135,12 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
             (p => p.Weight > 0.1, "p.Weight"),
             (p => p.Named > Stage.New, "p.Named"),
             (p => p.Placed.Year == 2030, "p.Placed.Year"),
-            (p => p.Lines.Count > 1, "p.Lines.Count"),
+            (p => p.Customer!.Length > 1, "p.Customer.Length"),
             (p => p.Gift == new Position("a", 1), "p.Gift"),
-            (p => p.Customer!.Contains("da"), "Contains"),
-            (p => p.Customer!.StartsWith("ad", StringComparison.OrdinalIgnoreCase), "StartsWith"),
-            (p => anyCase.Contains(p.Customer), "Contains"),
-            (p => p.Lines.Any(line => line.Amount > 1 && line.Sku == "a"), "Any"),
+            (p => (object?)p.Customer == (object)"a", "p.Customer"),
+            (p => p.Customer!.StartsWith("ad", StringComparison.CurrentCultureIgnoreCase), "StartsWith"),
+            (p => anyCase.Contains(p.Customer!), "Contains"),
+            (p => p.Lines.Count(line => line.Amount > 1) > 1, "Count"),
             (p => p.Lines.Any(line => p.IsPaid), "Any"),
         ];
         foreach (var (condition, part) in refused)

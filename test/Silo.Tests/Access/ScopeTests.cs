@@ -75,10 +75,17 @@ public sealed class ScopeTests(ClosedServer server)
                 Assert.Single((await server.SendAsync(secret, $"GET {Indexes}")).Json["indexes"]!.AsArray())!["name"]
         );
         Assert.Equal(404, (await server.SendAsync(secret, $"GET {Indexes}/wide")).Status);
-        Assert.Equal(
-            "index_needed",
-            (string?)(await server.SendAsync(secret, Query, "{'prefix':'a/','orderBy':{'path':'$.n'}}")).Json["code"]
-        );
+        var ordered = await server.SendAsync(secret, Query, "{'prefix':'a/','orderBy':{'path':'$.n'}}");
+        Assert.Equal((200, null), (ordered.Status, (string?)ordered.Json["index"]));
+        (string Name, string Definition, int Status)[] repetitions =
+        [
+            ("own", "{'prefix':'a/','fields':[{'path':'$.m'}]}", 200),
+            ("own", "{'prefix':'a/','fields':[{'path':'$.n'}]}", 403),
+            ("new", "{'prefix':'a/','fields':[{'path':'$.m'}]}", 403),
+            ("wide", "{'fields':[{'path':'$.n'}]}", 403),
+        ];
+        foreach (var (name, definition, status) in repetitions)
+            Assert.Equal(status, (await server.SendAsync(secret, $"PUT {Indexes}/{name}", definition)).Status);
         var first = (await server.SendAsync(secret, Query, "{'prefix':'a/q','limit':1}")).Json;
         var next = $"{{'prefix':'a/q','cursor':'{first["cursor"]}'}}";
         Assert.Equal(1, (int?)(await server.SendAsync(secret, Query, next)).Json["examined"]);

@@ -43,7 +43,7 @@ internal sealed class QueriedKeys
                         $"index{number}",
                         Bytes(Draw.Any("", "", "h")),
                         Bytes(Draw.Any("", "", "/s")),
-                        $"[{{{string.Join("},{", fields)}}}]"
+                        $"[{{{string.Join("},{", fields.Select(each => Draw.Vary(each, Draw.Dialect())))}}}]"
                     )
             ),
         ];
@@ -66,9 +66,12 @@ internal sealed class QueriedKeys
         var number = _random.Next(Indexes.Length);
         var (index, fields) = (Indexes[number], _fields[number]);
         var isList = fields[0].Contains("[*]", StringComparison.Ordinal);
-        var isOrdered = !isList && _random.Next(2) == 0;
+        var (isOrdered, dialect) = (_random.Next(2) == 0, Draw.Dialect());
+        var isGrouped = !isOrdered && _random.Next(4) == 0;
+        string[] order = isList || _random.Next(4) == 0 ? [Draw.Field(isList: false), Draw.Field(isList: false)] : Draw.Any(fields, fields[^1..]);
+        var orderings = order.Select(each => $"{{{Draw.Vary(each, dialect)},\"descending\":{Draw.Any("true", "false")}}}");
         var parts = fields
-            .Select((each, place) => Draw.Comparison(each, isEqual: place < fields.Length - 1 || isList))
+            .Select((each, place) => Compare(each, isEqual: place < fields.Length - 1 || isList))
             .SkipLast(Draw.Any(0, 0, 1))
             .ToList();
         if (_random.Next(3) == 0)
@@ -78,10 +81,12 @@ internal sealed class QueriedKeys
             Prefix = Draw.Any(index.Prefix, index.Prefix, Bytes("h")),
             Suffix = Draw.Any(index.Suffix, index.Suffix, Bytes("/s")),
             Where = Bytes($"{{\"and\":[{string.Join(',', parts)}]}}"),
-            OrderBy = isOrdered ? Bytes($"{{{fields[^1]},\"descending\":{Draw.Any("true", "false")}}}") : null,
+            OrderBy = isOrdered ? Bytes($"[{string.Join(',', orderings)}]") : null,
+            GroupBy = isGrouped ? Bytes($"{{{Draw.Vary(order[0], dialect)}}}") : null,
+            Sum = isGrouped ? Bytes("""{"path":"$.b"}""") : null,
             Limit = Draw.Any(1, 3, 100),
             KeysOnly = _random.Next(5) == 0,
-            CountOnly = !isOrdered && _random.Next(5) == 0,
+            CountOnly = isGrouped || (!isOrdered && _random.Next(5) == 0),
             Consistency = _random.Next(8) switch
             {
                 0 => new(ReadLevel.Eventual, default, default, LocalOnly: false),
@@ -89,6 +94,11 @@ internal sealed class QueriedKeys
                 _ => ReadConsistency.Linearizable,
             },
         };
+
+        string Compare(string field, bool isEqual) =>
+            _random.Next(6) == 0
+                ? $"{{\"or\":[{Compare(field, isEqual)},{Compare(field, isEqual)}]}}"
+                : Draw.Comparison(Draw.Vary(field, dialect), isEqual);
     }
 }
 

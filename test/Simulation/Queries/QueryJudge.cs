@@ -68,6 +68,8 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             $"{name} misses an acknowledged write, at the level {query.Consistency.Level}"
         );
 
+        if (query.GroupBy is not null)
+            JudgeGroups(answer, Evaluate(query, at), name);
         var wanted = Evaluate(query, at).ConvertAll(row => Show(query.KeysOnly ? row with { Value = default } : row));
         var found = pages.SelectMany(page => page.Page.Items).Select(Show).ToList();
         if (query.OrderBy is null)
@@ -95,12 +97,18 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
             );
         if (query.OrderBy is null)
             return [.. rows];
-        var order = JsonElement.Parse(query.OrderBy);
-        rows = rows.OrderBy(
-            row => JsonElement.Parse(row.Value.Span),
-            Comparer<JsonElement>.Create((left, right) => QueryModel.Order(order, left, right))
+        return [.. QueryModel.Sort(JsonElement.Parse(query.OrderBy), rows, row => JsonElement.Parse(row.Value.Span))];
+    }
+
+    private void JudgeGroups(AnsweredQuery answer, List<ScanItem> rows, string name)
+    {
+        var groups = answer.Pages.SelectMany(page => page.Groups).ToLookup(group => group.Value, group => group.Totals);
+        var documents = rows.ConvertAll(row => JsonElement.Parse(row.Value.Span));
+        cluster.Expect(
+            groups.Sum(parts => parts.Sum(part => part.Count)) == rows.Count
+                && groups.All(parts => QueryModel.TotalsOf(answer.Query, parts.Key, documents) == new Totals(parts.Sum(part => part.Count), parts.Sum(part => part.Sum), parts.Sum(part => part.Skipped))),
+            $"{name} has other entries in its groups than the model"
         );
-        return [.. order.GetProperty("descending").GetBoolean() ? rows.Reverse() : rows];
     }
 
     private IEnumerable<ScanItem> RowsAt(Timestamp at, byte[] prefix, byte[] suffix)
@@ -132,7 +140,7 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
                 cluster.Profile.CallTimeout,
                 CancellationToken.None
             );
-            if (!pair.Shows(now))
+            if (!pair.Shows(now) || !pair.IsWide)
                 throw new GrainDbException(index.NotReady($"{pair}"));
         });
         return pair;

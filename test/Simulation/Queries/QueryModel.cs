@@ -29,20 +29,45 @@ internal static class QueryModel
         where.TryGetProperty("and", out var all) ? all.EnumerateArray().All(each => Holds(each, document))
         : where.TryGetProperty("or", out var any) ? any.EnumerateArray().Any(each => Holds(each, document))
         : where.TryGetProperty("not", out var negated) ? !Holds(negated, document)
+        : where.TryGetProperty("any", out var inner) ? ElementsOf(ValuesOf(where, document).Single()).Any(each => Holds(inner, each))
         : ValuesOf(where, document)
             .DistinctBy(value => value.GetRawText())
             .Any(value => where.EnumerateObject().All(test => Passes(where, value, test.Name, test.Value)));
 
-    /// <summary>Compares two documents by a field.</summary>
-    public static int Order(JsonElement field, JsonElement left, JsonElement right) =>
-        Read(field, ValuesOf(field, left).Single(), QueryLimits.EntryFieldLength)
-            .Compare(Read(field, ValuesOf(field, right).Single(), QueryLimits.EntryFieldLength));
+    /// <summary>Takes rows in the order of their keys.</summary>
+    public static IEnumerable<T> Sort<T>(JsonElement order, IEnumerable<T> rows, Func<T, JsonElement> documentOf)
+    {
+        var fields = order.EnumerateArray().Reverse().ToList();
+        var comparer = Comparer<Scalar>.Create((left, right) => left.Compare(right));
+        return fields.Aggregate(Descends(fields[0]) ? rows.Reverse() : rows, (sorted, field) =>
+            Descends(field) ? sorted.OrderByDescending(row => KeyOf(field, row), comparer) : sorted.OrderBy(row => KeyOf(field, row), comparer));
+
+        static bool Descends(JsonElement field) => field.GetProperty("descending").GetBoolean();
+
+        Scalar KeyOf(JsonElement field, T row) => Read(field, ValuesOf(field, documentOf(row)).Single(), QueryLimits.EntryFieldLength);
+    }
+
+    /// <summary>The figures of the documents in one group.</summary>
+    public static Totals TotalsOf(QueryRequest query, string group, IEnumerable<JsonElement> documents)
+    {
+        var (field, summed) = (JsonElement.Parse(query.GroupBy), JsonElement.Parse(query.Sum));
+        var numbers = documents
+            .Where(each => Passes(field, ValuesOf(field, each).Single(), "eq", JsonElement.Parse(group)))
+            .Select(each => ValuesOf(summed, each).Single())
+            .Select(each => each.ValueKind == JsonValueKind.Number && each.TryGetDecimal(out var number) ? number : default(decimal?))
+            .ToList();
+        return new(numbers.Count, numbers.Sum() ?? 0, numbers.Count(each => each is null));
+    }
+
+    private static string? ReadingOf(JsonElement field) => field.TryGetProperty("as", out var name) ? name.GetString() : null;
+
+    private static JsonElement[] ElementsOf(JsonElement value) => value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [];
 
     private static bool Passes(JsonElement field, JsonElement found, string word, JsonElement given)
     {
-        if (word is "path" or "as" or "default")
+        if (word is "path" or "as" or "default" or "read")
             return true;
-        var (value, operand) = (Read(field, found, int.MaxValue), Read(field, given, int.MaxValue));
+        var (value, operand) = (Read(field, found, int.MaxValue), Read(field, given, int.MaxValue, isOperand: true));
         var order = value.Rank == operand.Rank ? value.Compare(operand) : default(int?);
         return word switch
         {
@@ -53,39 +78,54 @@ internal static class QueryModel
             "lte" => order <= 0,
             "gt" => order > 0,
             "gte" => order >= 0,
+            "endsWith" => order is not null && value.Text.EndsWith(operand.Text),
+            "contains" => order is not null && value.Text.IndexOf(operand.Text) >= 0,
             _ => order is not null && value.Text.StartsWith(operand.Text),
         };
     }
 
-    private static IEnumerable<JsonElement> ValuesOf(JsonElement field, JsonElement document)
+    private static IEnumerable<JsonElement> ValuesOf(JsonElement field, JsonElement document) =>
+        Follow(field, document, field.GetProperty("path").GetString()!.Split('.', '[')[1..], depth: 0);
+
+    private static IEnumerable<JsonElement> Follow(JsonElement field, JsonElement value, string[] steps, int depth)
     {
-        IEnumerable<JsonElement> values = [document];
-        foreach (var step in field.GetProperty("path").GetString()!.Split('.', '[').Skip(1))
-            values = values.SelectMany(value => Step(value, step));
-        var missing = field.TryGetProperty("default", out var given) ? given : Null;
-        return values.Select(value => value.ValueKind == JsonValueKind.Undefined ? missing : value);
+        if (steps is not [var step, .. var rest])
+            return [ReadingOf(field) == "count" ? CountOf(value) : value];
+        if (step == "*]")
+            return ElementsOf(value).SelectMany(each => Follow(field, each, rest, depth));
+        var isTyped = field.TryGetProperty("read", out var read);
+        var names = isTyped && read.GetProperty("ignoreCase").GetBoolean() ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        var hasOwner = value.ValueKind == (step.EndsWith(']') ? JsonValueKind.Array : JsonValueKind.Object);
+        var found = !hasOwner ? default
+            : step.EndsWith(']') ? ElementsOf(value).ElementAtOrDefault(int.Parse(step[..^1], CultureInfo.InvariantCulture))
+            : value.EnumerateObject().LastOrDefault(member => names.Equals(member.Name, step)).Value;
+        if (found.ValueKind != JsonValueKind.Undefined || rest.Contains("*]"))
+            return Follow(field, found, rest, depth + 1);
+        return
+        [
+            isTyped && !hasOwner ? Null
+            : isTyped && read.TryGetProperty("defaults", out var list) ? list.EnumerateArray().Skip(depth).FirstOrDefault(Null)
+            : field.TryGetProperty("default", out var given) ? given
+            : Null,
+        ];
     }
 
-    private static JsonElement[] Step(JsonElement value, string step)
-    {
-        JsonElement[] elements = value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [];
-        return step == "*]" ? elements
-            : step.EndsWith(']') ? [elements.ElementAtOrDefault(int.Parse(step[..^1], CultureInfo.InvariantCulture))]
-            :
-            [
-                value.ValueKind == JsonValueKind.Object && value.TryGetProperty(step, out var member)
-                    ? member
-                    : default,
-            ];
-    }
+    private static JsonElement CountOf(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Array => JsonElement.Parse($"{value.GetArrayLength()}"),
+            JsonValueKind.Object => JsonElement.Parse($"{value.GetPropertyCount()}"),
+            _ => Null,
+        };
 
-    private static Scalar Read(JsonElement field, JsonElement value, int length)
+    private static Scalar Read(JsonElement field, JsonElement value, int length, bool isOperand = false)
     {
         var text = value.ValueKind == JsonValueKind.String ? Regex.Unescape(value.GetRawText()[1..^1]) : "";
-        if (field.TryGetProperty("as", out _))
+        text = ReadingOf(field) switch { "caseless" => text.ToLowerInvariant(), "trimmed" when !isOperand => text.Trim(), _ => text };
+        if (ReadingOf(field) == "time")
             return DateTimeOffset.TryParseExact(
                 text,
-                "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK",
+                ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd"],
                 CultureInfo.InvariantCulture,
                 DateTimeStyles.AssumeUniversal,
                 out var time

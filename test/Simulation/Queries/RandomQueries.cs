@@ -18,12 +18,15 @@ internal sealed class RandomQueries(Random random)
         "2030-01-31T12:00:00.5Z",
         "2030-01-31T13:00:00+01:00",
         "2030-01-31T12:00:00",
+        "2030-01-31",
         "2030-01-31T13:00:00\\u002B01:00",
         "1999-12-31T23:59:59.9999999-05:30"
     );
 
     private static readonly string[] Texts = Quote([
         .. """ 1 a \u0061 ab a\u0000 \"}],\\ é\n \ud83d \ufffd 😀 \ud83d\ude00 2030-02-30T12:00:00Z""".Split(' '),
+        "A",
+        "É\\n",
         Long,
         $"{Long}a",
         $"{Long}b",
@@ -56,10 +59,21 @@ internal sealed class RandomQueries(Random random)
     /// <summary>The members of a field, without braces.</summary>
     public string Field(bool isList)
     {
-        var isTime = random.Next(6) == 0;
-        return $"\"path\":\"{Any(isList ? ListPaths : Paths)}\""
-            + (isTime ? ",\"as\":\"time\"" : "")
-            + (random.Next(4) == 0 ? $",\"default\":{Any(isTime ? Times : _scalars)}" : "");
+        var reading = random.Next(3) == 0 ? Any("time", "time", "caseless", "trimmed", "count") : null;
+        return $"\"path\":\"{Any(isList ? ListPaths : Paths)}\"" + (reading is null ? "" : $",\"as\":\"{reading}\"");
+    }
+
+    /// <summary>A dialect for <see cref="Vary"/>: null for the plain one, and else whether names ignore case.</summary>
+    public bool? Dialect() => Any<bool?>(null, null, true, false);
+
+    /// <summary>The same field in a dialect, and with any defaults.</summary>
+    public string Vary(string field, bool? ignoresCase)
+    {
+        var steps = field.Count(each => each is '.' or '1');
+        var defaults = Any("", $",\"defaults\":[{Several(steps, () => Any(ValuesOf(field)))}]");
+        return field
+            + (random.Next(4) == 0 ? $",\"default\":{Any(ValuesOf(field))}" : "")
+            + (ignoresCase is { } flag ? $",\"read\":{{\"ignoreCase\":{(flag ? "true" : "false")}{defaults}}}" : "");
     }
 
     public string Comparison(string field, bool isEqual)
@@ -69,25 +83,31 @@ internal sealed class RandomQueries(Random random)
     }
 
     public string Condition(int depth) =>
-        random.Next(depth == 0 ? 1 : 4) switch
+        random.Next(depth == 0 ? 1 : 5) switch
         {
             2 => $$"""{"not":{{Condition(depth - 1)}}}""",
             3 => $$"""{"{{Any("and", "or")}}":[{{Several(3, () => Condition(depth - 1))}}]}""",
-            _ => Comparison(Field(random.Next(4) == 0), isEqual: false),
+            4 => $$"""{"path":"{{Any(Paths)}}","any":{{Condition(depth - 1)}}}""",
+            _ => Comparison(Vary(Field(random.Next(4) == 0), Dialect()), isEqual: false),
         };
 
     private static string[] Quote(params string[] texts) => Array.ConvertAll(texts, text => $"\"{text}\"");
 
+    private string[] ValuesOf(string field) =>
+        field.Contains("time", StringComparison.Ordinal) ? [.. Times, "null"]
+        : field.Contains("count", StringComparison.Ordinal) ? ["0", "1", "2", "null"]
+        : _scalars;
+
     private string Test(string field, bool isEqual)
     {
-        var isTime = field.Contains("\"as\"", StringComparison.Ordinal);
-        var values = isTime ? [.. Times, "null"] : _scalars;
-        var word = isEqual ? "eq" : Any("eq", "ne", "in", "lt", "lte", "gt", "gte", isTime ? "gt" : "startsWith");
+        var values = ValuesOf(field);
+        var ofText = values == _scalars ? Any("startsWith", "startsWith", "endsWith", "contains") : "gt";
+        var word = isEqual ? Any("eq", "eq", "in") : Any("eq", "ne", "in", "lt", "lte", "gt", "gte", ofText);
         var operand = word switch
         {
             "eq" or "ne" => random.Next(4) == 0 ? "null" : Any(values),
             "in" => $"[{Several(5, () => Any(values))}]",
-            "startsWith" => Any(Texts),
+            "startsWith" or "endsWith" or "contains" => Any(Texts),
             _ => Any([.. values.Where(value => !char.IsAsciiLetter(value[0])).DefaultIfEmpty("1")]),
         };
         return $"\"{word}\":{operand}";
@@ -98,7 +118,7 @@ internal sealed class RandomQueries(Random random)
 
     private string Object(int depth) => $"{{{Any("", " ")}{Several(6, () => Member(depth - 1))}}}";
 
-    private string Member(int depth) => $"\"{Any("a", "b", "b", "\\u0061", "ab")}\"{Any(":", " : ")}{Value(depth)}";
+    private string Member(int depth) => $"\"{Any("a", "b", "b", "\\u0061", "ab", "A", "B")}\"{Any(":", " : ")}{Value(depth)}";
 
     private string Value(int depth) =>
         random.Next(depth < 0 ? 1 : 8) switch

@@ -1,0 +1,85 @@
+using System.Text;
+using GrainDb.Engine.Filters;
+using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Queries;
+using GrainDb.Interfaces.Queries;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Filters;
+
+/// <summary>What the model of <see cref="FilterTests"/> does not have. JSON has single quotes here.</summary>
+public sealed class DialectTests
+{
+    [Theory]
+    [InlineData("{'path':'$.a','as':'time','eq':'2030-01-31T00:00:00Z'}", "{'a':'2030-01-31'}")]
+    [InlineData("{'path':'$.a[*]','eq':1}", "{'a':{'$values':[1]}}")]
+    public void A_query_of_the_last_release_keeps_its_meaning_beside_its_nodes(string where, string value)
+    {
+        var request = new QueryRequest("k") { Where = Bytes(where) };
+
+        Assert.True(ParsedQuery.Of(request).Where.Holds(Bytes(value)));
+        Assert.False(ParsedQuery.Of(request, hasOldNodes: true).Where.Holds(Bytes(value)));
+    }
+
+    [Theory]
+    [InlineData("{'path':'$[\\'a.b\\'][0][\\'\\']','eq':1}", "{'a.b':[{'':1}]}", "{'a':{'b':[{'':1}]}}")]
+    [InlineData("{'path':'$.é[\\'k\\']','read':{'ignoreCase':true},'eq':1}", "{'É':{'k':1}}", "{'é':{'K':1}}")]
+    [InlineData("{'path':'$.a.n','read':{'refs':true},'eq':1}", "{'b':[{'n':1,'$id':'2'}],'a':{ '$ref':'2'}}", "{'a':{'$ref':'2'}}")]
+    [InlineData("{'path':'$','as':'pairs','any':{'path':'$[1]','eq':1}}", "{'a':2,'b':1}", "[[0,1]]")]
+    [InlineData("{'path':'$','as':'lowercase','eq':'σⱥ'}", "'ΣȺ'", "'ςȺ'")]
+    public void A_condition_tells_two_values_apart(string where, string match, string other)
+    {
+        var condition = new QueryParser().ReadCondition(Bytes(where));
+
+        Assert.Equal((true, false), (condition.Holds(Bytes(match)), condition.Holds(Bytes(other))));
+    }
+
+    /// <summary>To follow each reference anew would take 2000 to the power of 12 steps.</summary>
+    [Fact]
+    public void References_in_a_circle_are_followed_once()
+    {
+        var value = $"{{'$id':'1','a':[{string.Join(',', Enumerable.Repeat("{'$ref':'1'}", 2000))}]}}";
+        var where = Enumerable.Range(0, 12).Aggregate(
+            "{'path':'$.a[*].n','read':{'refs':true},'eq':1}",
+            (inner, _) => $"{{'path':'$.a','read':{{'refs':true}},'any':{inner}}}");
+
+        Assert.False(new QueryParser().ReadCondition(Bytes(where)).Holds(Bytes(value)));
+    }
+
+    /// <summary>Stored entries depend on the tables. If a later .NET knows more letters, leave those out here.</summary>
+    [Fact]
+    public void Letters_have_the_case_and_the_white_space_of_dotnet()
+    {
+        var letters = Enumerable.Range(0, Effort.Of(0x2200, 0x20000)).Where(Rune.IsValid).Select(char.ConvertFromUtf32).ToList();
+        var buffer = new byte[4];
+        foreach (var letter in letters)
+        {
+            var bytes = Encoding.UTF8.GetBytes(letter);
+            Assert.Equal(letter.ToLowerInvariant(), Encoding.UTF8.GetString(buffer, 0, Letters.Lower(bytes, folds: false, buffer)));
+            Assert.Equal(letter, Fold(letter), StringComparer.OrdinalIgnoreCase);
+            Assert.Equal(string.IsNullOrWhiteSpace(letter), Letters.Trim(bytes).IsEmpty);
+        }
+
+        Assert.Equal(letters.Distinct(StringComparer.OrdinalIgnoreCase).Count(), letters.DistinctBy(Fold).Count());
+
+        static string Fold(string letter) => Encoding.UTF8.GetString(Letters.Fold(Encoding.UTF8.GetBytes(letter)));
+    }
+
+    [Theory]
+    [InlineData("1")]
+    [InlineData("2")]
+    [InlineData("3", "61")]
+    [InlineData("4")]
+    [InlineData("5", "61")]
+    public void The_row_of_progress_keeps_its_format(string state, string key = "")
+    {
+        var bytes = Convert.FromHexString($"0{state}{new string('1', 32)}{key}");
+
+        var row = ProgressRow.Decode(bytes);
+
+        Assert.Equal(bytes, row.Encode());
+        Assert.Equal((state is "1" or "3", state is "3" or "4"), (row.Built is not null, row.IsWideAt("a"u8)));
+    }
+
+    private static byte[] Bytes(string json) => Encoding.UTF8.GetBytes(json.Replace('\'', '"'));
+}

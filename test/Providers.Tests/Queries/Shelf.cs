@@ -1,0 +1,175 @@
+using System.Linq.Expressions;
+using System.Text;
+using System.Text.Json.Serialization.Metadata;
+using GrainDb.Client;
+using GrainDb.Providers.Storage;
+using GrainDb.Server;
+using Microsoft.Extensions.Options;
+using Orleans.Serialization;
+using Orleans.Storage;
+using Xunit;
+
+namespace GrainDb.Providers.Tests.Queries;
+
+/// <summary>The serializers that queries know. Each is tried on another way to the database.</summary>
+public enum Form
+{
+    Reflected,
+    Generated,
+    Newtonsoft,
+    SystemJson,
+}
+
+/// <summary>Values of one type and form, as keys or as the states of grains. Each is known by its number.</summary>
+internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
+{
+    private const string State = "shelf";
+
+    private readonly GrainDbClient _client = new(hosts.Connection);
+    private readonly string _name = $"q{NewName()}";
+    private readonly List<string> _indexes = [];
+
+    /// <summary>What reads give.</summary>
+    public List<T> Values { get; } = [];
+
+    private bool HasGrains => form is Form.Newtonsoft or Form.SystemJson;
+
+    private Way Way => form == Form.Newtonsoft ? Way.Network : Way.OwnNode;
+
+    private StateFormat Format => field ??= new(hosts.NewTable(Way), CreateSerializer());
+
+    private StateQueries States => field ??= new(Format, hosts[Way]);
+
+    private Keyspace<T> Remote => _client.Keyspace<T>("default");
+
+    private LocalKeyspace<T> Local => LocalOf<T>();
+
+    /// <summary>The three classes of queries have the same methods, but no common interface.</summary>
+    private dynamic Query =>
+        HasGrains ? States.Query<INoteGrain, T>(State)
+        : form == Form.Reflected ? Remote.Query(_name)
+        : Local.Query(_name);
+
+    /// <summary>A value of another class stands for an earlier form of this one.</summary>
+    public async Task PutAsync<TWritten>(params IEnumerable<TWritten> values)
+    {
+        foreach (var value in values)
+        {
+            if (HasGrains)
+            {
+                var json = Encoding.UTF8.GetString(Format.Encode(value).Bytes.Span);
+                await PutJsonAsync(json.Replace("Earlier", "", StringComparison.Ordinal));
+                continue;
+            }
+
+            await LocalOf<TWritten>().PutAsync($"{_name}{Values.Count:000}", value, null, Token);
+            await ReadBackAsync();
+        }
+    }
+
+    public async Task PutJsonAsync(string json)
+    {
+        var value = new Blob(Encoding.UTF8.GetBytes(json), "application/json");
+        if (!HasGrains)
+        {
+            await _client.Keyspace("default").PutAsync($"{_name}{Values.Count:000}", value, cancellationToken: Token);
+            await ReadBackAsync();
+            return;
+        }
+
+        var grain = hosts.Grain<INoteGrain>(Way, $"{Values.Count:000}").GetGrainId();
+        Values.Add(Format.Decode<T>(value)!);
+        await Format.Table.CommitAsync([Format.Table.Put(Format.KeyOf(grain, State), value)], Token);
+    }
+
+    public Task IndexAsync(params Expression<Func<T, object?>>[] fields)
+    {
+        _indexes.Add($"{_name}-{_indexes.Count}");
+        return HasGrains
+            ? States.CreateIndexAsync<INoteGrain, T>(_indexes[^1], State, fields, Token)
+            : Local.CreateIndexAsync(_indexes[^1], _name, fields, Token);
+    }
+
+    /// <summary>Asserts that a query finds the values for which its lambda holds.</summary>
+    /// <returns>Whether it used an index.</returns>
+    public async Task<bool> CheckAsync(Expression<Func<T, bool>> condition, Func<T, bool>? holds = null)
+    {
+        holds ??= condition.Compile();
+        var page = await Query.Where(condition).PageAsync(1000, null, Token);
+        var wanted = Enumerable.Range(0, Values.Count).Where(number => holds(Values[number])).ToList();
+        List<int> found = [.. NumbersOf((IEnumerable<object>)page.Items).Order()];
+        Assert.True(wanted.SequenceEqual(found), $"{typeof(T)}: {condition} finds {string.Join(' ', found)}, not {string.Join(' ', wanted)}");
+        return page.Index is not null;
+    }
+
+    public async Task CheckOrderAsync<TFirst, TSecond>(Expression<Func<T, TFirst>> first, Expression<Func<T, TSecond>> second)
+    {
+        var (one, two) = (first.Compile(), second.Compile());
+        var numbers = Enumerable.Range(0, Values.Count);
+        await CheckPagesAsync(numbers.OrderBy(each => one(Values[each])).ThenBy(each => two(Values[each])), Query.OrderBy(first).ThenBy(second));
+        await CheckPagesAsync(numbers.Reverse().OrderBy(each => one(Values[each])).ThenByDescending(each => two(Values[each])), Query.OrderBy(first).ThenByDescending(second));
+    }
+
+    public async Task CheckGroupsAsync<TKey>(Expression<Func<T, TKey>> key, Expression<Func<T, decimal?>> number)
+    {
+        var wanted = Values.ToLookup(key.Compile(), number.Compile());
+        IReadOnlyDictionary<TKey, long> counts = await Query.CountByAsync(key, Token);
+        IReadOnlyDictionary<TKey, decimal> sums = await Query.SumByAsync(key, number, Token);
+
+        Assert.Equal((wanted.Count, wanted.Count), (counts.Count, sums.Count));
+        Assert.All(wanted, group => Assert.Equal((group.LongCount(), group.Sum() ?? 0), (counts[group.Key], sums[group.Key])));
+        Assert.Equal(sums.Values.Sum(), (decimal)await Query.SumAsync(number, Token));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var name in _indexes)
+            await (HasGrains ? States.DeleteIndexAsync(name, Token) : Local.DeleteIndexAsync(name, Token));
+        _client.Dispose();
+    }
+
+    private static IEnumerable<int> NumbersOf(IEnumerable<object> items) =>
+        items.Select(item => item switch
+        {
+            StoredState<T> state => state.Id.ToString(),
+            Entry<T> entry => entry.Key.ToString(),
+            _ => ((LocalEntry<T>)item).Key,
+        }).Select(name => int.Parse(name[^3..]));
+
+    private static async Task CheckPagesAsync(IEnumerable<int> wanted, dynamic query)
+    {
+        var (found, cursor) = (new List<int>(), default(string));
+        do
+        {
+            var page = await query.PageAsync(7, cursor, Token);
+            found.AddRange(NumbersOf((IEnumerable<object>)page.Items));
+            cursor = page.Cursor;
+        } while (cursor is not null);
+        Assert.Equal(wanted, found);
+    }
+
+    private async Task ReadBackAsync() => Values.Add((await Local.GetAsync($"{_name}{Values.Count:000}", cancellationToken: Token))!.Value);
+
+    private LocalKeyspace<TValue> LocalOf<TValue>()
+    {
+        var database = hosts[Way.OwnNode].GetRequiredService<LocalDatabase>();
+        return form == Form.Generated
+            ? database.Keyspace("default", (JsonTypeInfo<TValue>)PurchaseJson.Default.GetTypeInfo(typeof(TValue))!)
+            : database.Keyspace<TValue>("default");
+    }
+
+    /// <summary>With the settings of a silo, but for any class.</summary>
+    private IGrainStorageSerializer CreateSerializer()
+    {
+        if (form == Form.SystemJson)
+        {
+            var options = new SystemTextJsonGrainStorageSerializerOptions();
+            ActivatorUtilities.CreateInstance<SystemTextJsonSerializerOptionsConfigure>(hosts[Way]).PostConfigure(name: null, options);
+            return new SystemTextJsonGrainStorageSerializer(Options.Create(options));
+        }
+
+        var settings = OrleansJsonSerializerSettings.GetDefaultSerializerSettings(hosts[Way]);
+        settings.SerializationBinder = null;
+        return new JsonGrainStorageSerializer(new(Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings })));
+    }
+}

@@ -1,0 +1,191 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Collections.ObjectModel;
+using Newtonsoft.Json.Converters;
+using Xunit;
+
+namespace GrainDb.Providers.Tests.Queries;
+
+/// <summary>A typed query finds the values for which its lambda holds after a read.</summary>
+public sealed class TranslationTests(Hosts hosts)
+{
+    public static TheoryData<Form> Forms => [.. Enum.GetValues<Form>()];
+
+    public static TheoryData<Form> FormsOfAnyClass => [Form.Reflected, Form.Newtonsoft, Form.SystemJson];
+
+    [Theory, MemberData(nameof(Forms))]
+    public async Task Random_lambdas_over_random_values_of_two_forms_of_a_class(Form form)
+    {
+        var draw = new RandomPurchases(new(Effort.FirstSeed));
+        await using var shelf = new Shelf<Purchase>(hosts, form);
+        await shelf.PutAsync(Enumerable.Range(0, Effort.Of(16, 80)).Select(_ => draw.Next()));
+        await shelf.PutAsync(Enumerable.Range(0, Effort.Of(6, 30)).Select(_ => draw.NextEarlier()));
+
+        Assert.Equal(0, await CheckAllAsync());
+        Func<Task>[] indexes =
+        [
+            () => shelf.IndexAsync(p => p.Tries, p => p.Total),
+            () => shelf.IndexAsync(p => p.Gift!.Amount),
+            () => shelf.IndexAsync(p => p.Lines.Select(line => line.Amount)),
+            () => shelf.IndexAsync(p => p.Customer!.ToLowerInvariant()),
+            () => shelf.IndexAsync(p => p.Named, p => p.Placed),
+            () => shelf.IndexAsync(p => p.Address!.Country),
+            () => shelf.IndexAsync(p => p.Lines.Count),
+            () => shelf.IndexAsync(p => p.Roles),
+            () => shelf.IndexAsync(p => p.Stage),
+            () => shelf.IndexAsync(p => p.Stock["ada"].Amount),
+        ];
+        await Task.WhenAll(indexes.Take(Effort.Of(3, indexes.Length)).Select(create => create()));
+        Assert.InRange(await CheckAllAsync(), 3, int.MaxValue);
+
+        async Task<int> CheckAllAsync()
+        {
+            var byIndex = 0;
+            foreach (var (condition, holds) in draw.Conditions(rounds: Effort.Of(1, 15)))
+                byIndex += await shelf.CheckAsync(condition, holds) ? 1 : 0;
+            await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
+            await shelf.CheckOrderAsync(p => p.Rebate, p => p.Placed);
+            await shelf.CheckGroupsAsync(p => p.Named, p => p.Tries);
+            await shelf.CheckGroupsAsync(p => p.Customer, p => p.Rebate);
+            await shelf.CheckGroupsAsync(p => p.Placed, p => (decimal)p.Weight);
+            await shelf.CheckGroupsAsync(p => p.Tags.Length, p => p.Lines.Count);
+            return byIndex;
+        }
+    }
+
+    [LongTheory, MemberData(nameof(FormsOfAnyClass))]
+    public async Task Every_kind_of_collection_that_a_read_gives_back(Form form)
+    {
+        await CheckAsync<IEnumerable<string>>(items => items);
+        await CheckAsync<ICollection<string>>(items => items.ToHashSet());
+        await CheckAsync<IReadOnlyList<string>>(items => items.ToList());
+        await CheckAsync<ISet<string>>(items => items.ToHashSet());
+        await CheckAsync<SortedSet<string>>(items => new(items));
+        await CheckAsync<LinkedList<string>>(items => new(items));
+        await CheckAsync<Queue<string>>(items => new(items));
+        await CheckAsync<Stack<string>>(items => new(items));
+        await CheckAsync<ConcurrentQueue<string>>(items => new(items));
+        await CheckAsync<ObservableCollection<string>>(items => new(items));
+        await CheckAsync<ImmutableList<string>>(items => [.. items]);
+        await CheckAsync<ImmutableHashSet<string>>(items => [.. items]);
+        await CheckAsync<ImmutableSortedSet<string>>(items => [.. items]);
+        if (form == Form.SystemJson)
+            return; // it cannot read the others
+        await CheckAsync<IReadOnlySet<string>>(items => items.ToHashSet());
+        await CheckAsync<ReadOnlyCollection<string>>(items => new(items));
+        await CheckAsync<ConcurrentBag<string>>(items => new(items));
+
+        async Task CheckAsync<TItems>(Func<string[], TItems> create)
+            where TItems : IEnumerable<string>
+        {
+            await using var shelf = new Shelf<Holder<TItems>>(hosts, form);
+            await shelf.PutAsync<Holder<TItems>>(new(create([])), new(create(["a"])), new(create(["b", "a"])), new(create(["b"])));
+            await shelf.CheckAsync(each => each.Items.Count() == 1);
+            await shelf.CheckAsync(each => each.Items.All(item => item == "b"));
+            await shelf.CheckAsync(each => each.Items.Contains("a"));
+            await shelf.IndexAsync(each => each.Items);
+            Assert.True(await shelf.CheckAsync(each => each.Items.Contains("a")));
+        }
+    }
+
+    [Theory, MemberData(nameof(FormsOfAnyClass))]
+    public async Task Initial_values_count_beside_required_members_and_checked_arguments(Form form)
+    {
+        await using var shelf = new Shelf<Member>(hosts, form);
+        await shelf.PutJsonAsync("""{"Name":"a","Plan":{"Name":"a"},"Tags":["Ada"],"Days":{"Sent":1}}""");
+        await shelf.PutJsonAsync("""{"Name":"b","Plan":{"Name":"a","Seats":1},"IsActive":false}""");
+
+        await shelf.CheckAsync(each => each.IsActive);
+        await shelf.CheckAsync(each => each.Plan!.Seats == 5);
+        await shelf.CheckAsync(each => each.Tags.Contains("ada"));
+        await shelf.CheckAsync(each => each.Days.ContainsKey(Stage.Sent) && each.Days[Stage.Sent] == 1);
+        await shelf.CheckAsync(each => each.Ends > new DateTime(2098, 1, 1));
+        await shelf.CheckAsync(each => each.Ceiling > 5);
+    }
+
+    [Theory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft)]
+    public async Task Values_of_other_writers_are_found(Form form)
+    {
+        await using var shelf = new Shelf<Purchase>(hosts, form);
+        await shelf.PutJsonAsync("""{"CUSTOMER":"ada","Named":1,"placed":"2026-03-01","stock":{"Ada":null}}""");
+        await shelf.PutJsonAsync("""{"customer":"bob","named":"packed","placed":"2019-03-01"}""");
+
+        await shelf.CheckAsync(p => p.Customer == "ada");
+        await shelf.CheckAsync(p => p.Named == Stage.Packed);
+        await shelf.CheckAsync(p => p.Placed > DateTimeOffset.UnixEpoch.AddYears(50));
+        await shelf.CheckAsync(p => p.Stock.ContainsKey("Ada") && !p.Stock.ContainsKey("ada"));
+    }
+
+    [Fact]
+    public async Task Times_compare_as_their_converters_give_them_back()
+    {
+        await using var shelf = new Shelf<Visit>(hosts, Form.Newtonsoft);
+        var day = new DateTime(2030, 1, 31, 0, 0, 0, DateTimeKind.Utc);
+        await shelf.PutAsync(new Visit(day, day), new Visit(day.AddDays(1), day.AddDays(1)), new Visit(default, default));
+
+        foreach (var time in (DateTime[])[day, day.AddMilliseconds(500), day.AddHours(12), day.AddYears(-99), default])
+        {
+            await shelf.CheckAsync(each => each.Unix < time);
+            await shelf.CheckAsync(each => each.Unix >= time);
+            await shelf.CheckAsync(each => each.Unix == time);
+            await shelf.CheckAsync(each => each.Day < time);
+            await shelf.CheckAsync(each => each.Day == time);
+        }
+    }
+
+    [Theory, InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
+    public async Task Grains_compare_by_their_ids(Form form)
+    {
+        await using var shelf = new Shelf<Owned>(hosts, form);
+        IGrain[] grains = [hosts.Grain<INoteGrain>(Way.OwnNode, "a"), hosts.Grain<INoteGrain>(Way.OwnNode, "b"), hosts.Grain<IPage>(Way.OwnNode, "a")];
+        var ids = Array.ConvertAll(grains, grain => grain.GetGrainId());
+        await shelf.PutAsync(grains.Zip(ids, (grain, id) => new Owned(grain, id)).Append(new(Owner: null, ids[1])));
+        await shelf.IndexAsync(each => each.Owner);
+
+        Assert.True(await shelf.CheckAsync(each => each.Owner == grains[0], each => grains[0].Equals(each.Owner)));
+        await shelf.CheckAsync(each => each.Owner == null);
+        await shelf.CheckAsync(each => each.OwnerId != ids[0]);
+        await shelf.CheckAsync(each => ids.Skip(1).Contains(each.OwnerId));
+        if (form == Form.Newtonsoft)
+            await shelf.CheckAsync(each => each.OwnerId.Key == ids[0].Key);
+    }
+
+    public sealed record Holder<TItems>(TItems Items);
+
+    public sealed record Owned(IGrain? Owner, GrainId OwnerId);
+
+    public sealed record Visit(
+        [property: Newtonsoft.Json.JsonConverter(typeof(UnixDateTimeConverter))] DateTime Unix,
+        [property: Newtonsoft.Json.JsonConverter(typeof(DayConverter))] DateTime Day
+    );
+
+    public sealed class DayConverter : IsoDateTimeConverter
+    {
+        public DayConverter() => DateTimeFormat = "yyyy-MM-dd";
+    }
+
+    public sealed class Plan(string name)
+    {
+        public string Name { get; } = name ?? throw new ArgumentNullException(nameof(name));
+
+        public int Seats { get; set; } = 5;
+    }
+
+    public sealed class Member
+    {
+        [Newtonsoft.Json.JsonRequired]
+        public required string Name { get; set; }
+
+        public bool IsActive { get; set; } = true;
+
+        public Plan? Plan { get; set; }
+
+        public HashSet<string> Tags { get; set; } = new(StringComparer.OrdinalIgnoreCase);
+
+        public Dictionary<Stage, int> Days { get; set; } = [];
+
+        public DateTime Ends { get; set; } = new(2099, 1, 1);
+
+        public double Ceiling { get; set; } = double.PositiveInfinity;
+    }
+}
