@@ -38,7 +38,7 @@ internal static class EmptyTuples
             foreach (var member in type.Properties.Where(member => member.CustomConverter is null))
             {
                 var content = member.Get?.Invoke(value);
-                if (member.ShouldSerialize?.Invoke(value, content) != false)
+                if (content is not null && member.ShouldSerialize?.Invoke(value, content) != false)
                     Visit(content, member.PropertyType, options, known: null, seen);
             }
         }
