@@ -14,7 +14,7 @@ namespace GrainDb.Api.Queries;
 /// A <see cref="QueryPosition"/> as <see cref="OpaqueText"/> of these fields, big-endian:
 /// <code>
 /// offset  bytes  field
-///      0      1  kind: 0x51, plus 2 unless the query is of release 0.4.0, plus 4 if its pages sort
+///      0      1  kind: 0x51, and a bit for each flag of the position
 ///      1      8  hash of the query without its limit; after 0.4.0 also without its bounds and defaults
 ///      9      8  read timestamp
 ///     17      8  snapshot of the entries; zero for a scan
@@ -26,7 +26,8 @@ internal static class QueryCursor
 {
     private const byte Kind = 0x51,
         After040 = 2,
-        Sorted = 4;
+        Sorted = 4,
+        Narrow = 8;
     private const int HeaderLength = 41;
     private const int MaxResumeKey = 2 * KeyLimits.MaxKeyBytes;
 
@@ -36,7 +37,7 @@ internal static class QueryCursor
         if (position is null)
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
-        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0));
+        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0) | (position.IsNarrow ? Narrow : 0));
         Hash(query, position.IsOf040).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
@@ -46,7 +47,7 @@ internal static class QueryCursor
 
     public static QueryPosition Parse(string text, QueryRequest query)
     {
-        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || (body[0] & ~(After040 | Sorted)) != Kind)
+        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || (body[0] & ~(After040 | Sorted | Narrow)) != Kind)
             throw ScanCursor.Malformed();
         var isOf040 = (body[0] & After040) == 0;
         if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
@@ -55,7 +56,7 @@ internal static class QueryCursor
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             body[HeaderLength..].ToArray(),
             new(body[25..HeaderLength], bigEndian: true),
-            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))) { IsOf040 = isOf040, IsSorted = (body[0] & Sorted) != 0 };
+            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))) { IsOf040 = isOf040, IsSorted = (body[0] & Sorted) != 0, IsNarrow = (body[0] & Narrow) != 0 };
     }
 
     private static byte[] Hash(QueryRequest query, bool isOf040)

@@ -1,9 +1,11 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json;
 using GrainDb.Cli.Data;
 using GrainDb.Cli.Printing;
 using GrainDb.Cli.Running;
 using GrainDb.Client;
+using GrainDb.Engine.Filters;
 using GrainDb.Shared.Queries;
 
 namespace GrainDb.Cli.Queries;
@@ -73,7 +75,8 @@ internal sealed class QueryVerb : KeyspaceVerb
     {
         var columns = text.Sum is null ? 2 : 3;
         using var table = output.Table(((string[])["VALUE", "COUNT", "SUM"])[..columns]);
-        foreach (var (json, count, sum, skipped) in groups.Take(text.Limit ?? int.MaxValue))
+        var sorted = groups.OrderBy(each => SortKey.Of(Encoding.UTF8.GetBytes(each.Value), Reading.Value, int.MaxValue), ByteOrder.Instance);
+        foreach (var (json, count, sum, skipped) in sorted.Take(text.Limit ?? int.MaxValue))
         {
             var value = JsonElement.Parse(json);
             if (text.GroupBy is null)

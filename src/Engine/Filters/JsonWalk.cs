@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
 using System.Text;
+using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Filters;
 
@@ -89,6 +90,8 @@ internal static class JsonWalk
         {
             var start = at + next;
             at = json[start] == '"' ? EndOfString(json, start) : start + 1;
+            if (open.Count > StoredJson.MaxDepth)
+                return []; // no query sees such a value, and each of its levels could cost a walk
             if (json[start] == '{')
                 open.Push((start, null));
             else if (json[start] == '}' && open.TryPop(out var closed) && closed.Id is not null)

@@ -32,6 +32,8 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
         {
             var view = await requests.RefreshAsync(cancellationToken);
             var map = QueryStore.RequireKeyspace(view, keyspace);
+            if (!view.AllNodesKnow(NodeRow.FormatOf050))
+                index = index with { Fields = IndexLayout.Format(QueryParser.ReadFields(index.Fields).Select(each => each.WithOneDefault())) };
             stored = map.Indexes.FirstOrDefault(each => each.Definition.Name == index.Name);
             if (
                 stored is null
@@ -79,7 +81,8 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
                 progress = (stored ?? progress) with { Problem = failure.Detail };
             }
 
-            return new(index.Definition, progress.IsBuilt, context.LagOf(progress), progress.Problem);
+            var isReady = progress.IsBuilt && (progress.IsWide || !context.MayWiden);
+            return new(index.Definition, isReady, context.LagOf(progress), progress.Problem);
         }
     }
 

@@ -36,6 +36,8 @@ internal sealed class IndexPage(
         _bytes;
     private bool _hasRefused;
 
+    private int MaxEntries => plan.IsOrdered ? QueryLimits.MaxExaminedKeys : query.MaxKeys;
+
     private bool KeepsRows => _digest is null && !_request.CountOnly;
 
     private bool IsFull => _hasRefused || _items.Count >= _request.Limit || _bytes >= KeyLimits.MaxScanPageBytes;
@@ -86,16 +88,23 @@ internal sealed class IndexPage(
     {
         while (lanes is not [])
         {
-            if (IsFull || _examined >= QueryLimits.MaxExaminedKeys || (_scans++ > 0 && IsLate))
+            if (IsFull || _examined >= MaxEntries || (_scans++ > 0 && IsLate))
                 return FirstOf(lanes.Select(lane => _isReverse ? lane.Positions.End : lane.Positions.Start));
 
             // The more entries have missed, the more are read at once.
             var wanted = KeepsRows ? _request.Limit - _matched + (_examined - _matched) : MaxEntriesAtOnce;
-            var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), QueryLimits.MaxExaminedKeys - _examined);
+            var limit = Math.Min(Math.Min(wanted, MaxEntriesAtOnce), MaxEntries - _examined);
             var batch = lanes is [var only] ? await ScanAsync(only, limit) : await MergeAsync(lanes, limit);
             if ((await ExamineAsync(batch.Entries) ?? batch.Resume) is not { } resume)
                 break;
             lanes = RestOf(lanes, resume);
+
+            // Short intervals are read together. Behind a long one, the others would be scanned again and again.
+            for (; !plan.IsOrdered && lanes.Count > 1; lanes = lanes[1..])
+            {
+                if (await ReadLanesAsync(lanes[..1]) is { } end)
+                    return end;
+            }
         }
 
         return null;
@@ -166,7 +175,7 @@ internal sealed class IndexPage(
         if (
             found is not { } row
             || !query.Where.Matches(row.ContentType, row.Value.Span)
-            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span))
+            || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span, pair.IsWide))
         )
             return;
         _hasRefused = _digest is not null && _digest.Consider(row.Key.Span, row.Value.Span) && !_digest.TryKeep();

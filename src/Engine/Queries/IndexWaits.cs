@@ -12,6 +12,10 @@ namespace GrainDb.Engine.Queries;
 /// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
 internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
 {
+    /// <summary>Beside nodes of 0.4.0, a scan sends all values to this node, and that can last for days.</summary>
+    private const int MaxKeysBesideOldNodes = 1_000;
+
+    private readonly ConditionalWeakTable<CatalogIndex, StrongBox<int>> _exceeded = [];
     private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
@@ -48,6 +52,23 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         if (progress is not { Failure: null, IsBuilt: false } && !progress.Shows(present) && !budget.IsOver)
             progress = await context.AskAsync(index, present, budget.Left, cancellationToken);
         return Judge(index, progress, present);
+    }
+
+    /// <summary>
+    /// Whether an index of 0.4.0 has too many keys for scans to take its place until it is wide. Its queries then go on
+    /// missing the values that they missed in that release.
+    /// </summary>
+    public async Task<bool> MustServeNarrowAsync(CatalogIndex index, ReadConsistency nearest, TimeBudget budget, CancellationToken cancellationToken)
+    {
+        var (most, exceeded) = (context.MayWiden ? QueryLimits.MaxExaminedKeys : MaxKeysBesideOldNodes, _exceeded.GetValue(index, _ => new()));
+        if (exceeded.Value >= most)
+            return true;
+        var none = new ValueFilter(Suffix: [], """{"or":[]}"""u8.ToArray(), CountOnly: true, most + 1);
+        var scan = IndexFeed.ScanOf(index, Timestamp.Zero, limit: 1, resumeKey: null);
+        var page = await context.Keys.ScanAsync(index.Keyspace, scan, none, nearest, budget.Left, cancellationToken);
+        if (page.Figures.Keys > most)
+            exceeded.Value = most;
+        return exceeded.Value >= most;
     }
 
     private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)

@@ -15,13 +15,16 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
 {
     /// <summary>What it wants of rows that come in no order. One position more tells where the next page begins.</summary>
     public ValueFilter Filter =>
-        new(Request.Suffix, Request.Where, Request.CountOnly || Order is not [], QueryLimits.MaxExaminedKeys)
+        new(Request.Suffix, Request.Where, Request.CountOnly || Order is not [], MaxKeys)
         {
             IsAfter040 = !IsOf040,
             Order = Request.OrderBy is { } order ? new(order, Request.From?.ResumeKey, Request.Limit + 1) : null,
             GroupBy = Request.GroupBy,
             Sum = Request.Sum,
         };
+
+    /// <summary>The keys of one pass. One more shows that an order has too many.</summary>
+    public int MaxKeys => QueryLimits.MaxExaminedKeys + (Order is [] ? 0 : 1);
 
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
@@ -67,7 +70,7 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             return $"An index orders by up to {QueryLimits.MaxIndexFields} fields in one direction. "
                 + "Order so, or add a condition that an index narrows.";
         var fields = Order.Select(each => each.Field).ToList();
-        foreach (var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind == TestKind.Eq)))
+        foreach (var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind is TestKind.Eq or TestKind.In)))
         {
             if (
                 fields.Count < QueryLimits.MaxIndexFields
@@ -81,7 +84,7 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
         var prefix = Utf8.IsValid(Request.Prefix)
             ? Member("prefix", Request.Prefix)
             : Member("prefix64", Base64Url.EncodeToUtf8(Request.Prefix));
-        return $"Create one with PUT /v1/keyspaces/{Request.Keyspace}/indexes/NAME and "
+        return $"Create a new one with PUT /v1/keyspaces/{Request.Keyspace}/indexes/NAME and "
                 + $"{{{prefix}{Member("suffix", Request.Suffix)}\"fields\":{IndexLayout.Format(fields)}}}";
 
         static string Member(string name, byte[] text) =>

@@ -18,7 +18,7 @@ internal sealed class PlanChoice(QueryRequest request, IndexContext context, Tim
     /// <summary>The plans that are no longer than a scan of the keys, the shortest first.</summary>
     public async ValueTask<List<IndexPlan>> RankAsync(List<IndexPlan> plans, KeyspacePartitioning partitioning)
     {
-        var mayScan = partitioning != KeyspacePartitioning.Hash && plans.Exists(plan => plan.PassesOtherKeys);
+        var mayScan = partitioning != KeyspacePartitioning.Hash && plans.Exists(plan => plan.PassesOtherKeys || plan.Intervals.Count > Rounds[0]);
         if (plans.Count < 2 && !mayScan)
             return plans;
         foreach (var limit in Rounds)

@@ -37,6 +37,8 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
     /// </summary>
     private async Task<Timestamp?> TryExtendAsync()
     {
+        if (!_last.IsWide && context.MayWiden)
+            return null; // only the indexer knows when that changes
         var wasQuiet = _last.Shows(_last.UnchangedSince.Next) && context.Time.GetElapsedTime(_askedAt) < ReuseFor;
         try
         {

@@ -22,23 +22,23 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
     public async Task<QueryResult?> BeginAsync(KeyspaceMap map, IndexWaits waits)
     {
         var half = Share(2);
-        var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
-            IndexPlan.AllFor(query, map.Indexes),
-            map.Keyspace.Partitioning
-        );
-        var isBounded = true;
+        var plans = IndexPlan.AllFor(query, map.Indexes);
+
+        // A node of 0.4.0 can continue an order only by an index that has it.
+        if (!query.IsOf040 || plans is not [{ IsOrdered: true }, ..])
+            plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(plans, map.Keyspace.Partitioning);
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
             if (pair.Failure is { } failure)
                 Refusal ??= failure;
-            else if (plan.NeedsWideIndex && !pair.IsWide)
-                isBounded = false; // the order had an answer before the upgrade, and must not lose it meanwhile
+            else if (plan.NeedsWideIndex && !pair.IsWide && (plan.MissesWrappedLists || !await waits.MustServeNarrowAsync(plan.Index, query.Nearest, half, cancellationToken)))
+                Refusal ??= plan.Index.NotReady("it gets further entries when all nodes have release 0.5.0");
             else if (await TryIndexAsync(plan, pair) is { } page)
                 return page;
         }
 
-        return await ByScanAsync(isBounded);
+        return await ByScanAsync(isBounded: true);
     }
 
     public async Task<QueryResult> ContinueAsync(KeyspaceMap map, QueryPosition from)
@@ -52,7 +52,7 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
-        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt);
+        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt) with { IsWide = !from.IsNarrow };
         try
         {
             return (await ByIndexAsync(plan, pair, budget))!;
@@ -83,11 +83,9 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
 
     private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time)
     {
-        if (!Sorts(plan))
-            return await ReadAsync(_request.From);
-        var page = await new SortedPage(query, context, time, cancellationToken).ReadAsync(ReadAsync, isBounded: _request.From is null);
+        var page = Sorts(plan) ? await new SortedPage(query, context, time, cancellationToken).ReadAsync(ReadAsync, isBounded: _request.From is null) : await ReadAsync(_request.From);
         return page?.Next is { } next
-            ? page with { Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt } }
+            ? page with { Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt, IsNarrow = plan.NeedsWideIndex && !pair.IsWide } }
             : page;
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>

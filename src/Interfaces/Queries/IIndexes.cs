@@ -9,7 +9,7 @@ internal interface IIndexes
     Task<IndexDefinition?> CreateAsync(string keyspace, IndexDefinition index, CancellationToken cancellationToken);
 
     /// <summary>Whether a request for an index would only repeat the definition of one that exists.</summary>
-    bool Repeats(IndexDefinition requested, IndexDefinition existing) => false;
+    bool Repeats(IndexDefinition requested, IndexDefinition existing);
 
     /// <summary>Describes the chosen indexes of a keyspace, in the order of their names.</summary>
     Task<IndexStatus[]> ListAsync(

@@ -61,6 +61,9 @@ internal sealed record QueryPosition(Timestamp ReadTimestamp, byte[] ResumeKey, 
 
     /// <summary>Whether each page sorts the matches, because no index has their order.</summary>
     public bool IsSorted { get; init; }
+
+    /// <summary>Whether the query began on an index that had only the entries of 0.4.0, and would need more.</summary>
+    public bool IsNarrow { get; init; }
 }
 
 /// <summary>A page of a query.</summary>

@@ -21,6 +21,8 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
 
     public override bool HasRefs => true;
 
+    public override bool HasParts => Contract is JsonContainerContract;
+
     public override string[] IdParts => field ??= Converter switch
     {
         GrainIdConverter => [".Key", ".Type"],
@@ -84,8 +86,10 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
 
         // The serializer reports a missing required member after it has created the object.
         serializer.Error += (_, error) => error.ErrorContext.Handled = error.CurrentObject is not null && reader.TokenType == JsonToken.EndObject;
-        return serializer.Deserialize(reader, Concrete);
+        return serializer.Deserialize(reader, Declared);
     }
+
+    protected override ValueShape ShapeOfClass(Type below) => new NewtonsoftShape(below, settings, place: null);
 
     protected override NamedMember? Describe(MemberInfo member)
     {
@@ -98,13 +102,16 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
         )
             return null;
 
-        // Without a setter, a read fills the object that the getter returns.
-        var isRead = found.Writable || IsArgument(contract, found) || !(declared.IsValueType || declared == typeof(string));
+        // Without a setter, a read fills the object that the getter returns. That lasts only if the owner keeps it.
+        Func<object, object?> get = found.ValueProvider!.GetValue;
+        var read = found.Writable || IsArgument(contract, found) ? get
+            : declared.IsValueType || declared == typeof(string) ? null
+            : owner => get(owner) is var kept && ReferenceEquals(kept, get(owner)) ? kept : null;
         var isRequired = found.Required is Required.Always or Required.AllowNull;
         return new(
             name,
             new NewtonsoftShape(declared, settings, found),
-            isRead && !isRequired ? found.ValueProvider!.GetValue : null,
+            isRequired ? null : read,
             isRequired ? null : Expressions.DefaultOf(declared)
         )
         {

@@ -38,12 +38,25 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
         IReadOnlyList<Expression<Func<TState, object?>>> fields,
         CancellationToken cancellationToken = default
     )
-        where TGrain : IAddressable =>
-        states.Table.BuildIndexAsync(
-            IndexName(name),
-            KeysOf<TState>(GrainTypeOf<TGrain>(), stateName).ToIndex(fields, ShapeOf<TState>()),
-            cancellationToken
-        );
+        where TGrain : IAddressable
+    {
+        var (keys, shape) = (KeysOf<TState>(GrainTypeOf<TGrain>(), stateName), ShapeOf<TState>());
+        return BuildAsync(IndexName(name), keys.ToIndex(fields, shape));
+
+        async Task BuildAsync(string index, byte[] definition)
+        {
+            try
+            {
+                await states.Table.BuildIndexAsync(index, definition, cancellationToken);
+            }
+            catch (GrainDbStorageException refusal) when (refusal.Code == "index_exists")
+            {
+                // Release 0.4.0 took a grain's id as a whole. That narrows nothing, but must not stop a start.
+                var earlier = keys.ToIndex(fields.Select(each => StoredPlaces.IndexFieldOf(each, shape, hasWholeIds: true)));
+                await states.Table.BuildIndexAsync(index, earlier, cancellationToken);
+            }
+        }
+    }
 
     public Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
         states.Table.DeleteIndexAsync(IndexName(name), cancellationToken);
@@ -96,7 +109,7 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
                 nameof(stateName));
 
         async Task<bool> HasRowsAsync(string name) =>
-            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) => ReadAsync<TState>(type, text, token)).CountAsync(cancellationToken) > 0;
+            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) => ReadAsync<TState>(type, text, token)).FirstOrDefaultAsync(cancellationToken) is not null;
     }
 
     private ValueShape? ShapeOf<TState>() => _shapes.GetOrAdd(typeof(TState), static (_, format) => format.ShapeOf<TState>(), states);

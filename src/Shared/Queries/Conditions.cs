@@ -20,6 +20,27 @@ internal static class Conditions
         return parts is [JsonObject only] ? only : new() { [word] = new JsonArray(parts) };
     }
 
+    /// <summary>An <c>or</c> in which the <c>eq</c> of each field become an <c>in</c>, which can have far more.</summary>
+    public static JsonObject AnyOf(JsonObject[] conditions)
+    {
+        var (others, equal) = (new List<JsonObject>(), new List<(string Field, JsonNode? Value)>());
+        foreach (var each in conditions)
+        {
+            if (each.TryGetPropertyValue("eq", out var value) && each.Remove("eq"))
+                equal.Add((each.ToJsonString(), value));
+            else
+                others.Add(each);
+        }
+
+        foreach (var some in equal.GroupBy(each => each.Field).SelectMany(alike => alike.Chunk(MaxListValues)))
+        {
+            others.Add(JsonNode.Parse(some[0].Field)!.AsObject());
+            others[^1]["in"] = new JsonArray(Array.ConvertAll(some, each => each.Value));
+        }
+
+        return Join("or", others);
+    }
+
     public static JsonObject Constant(bool holds) => Join(holds ? "and" : "or");
 
     public static JsonObject Not(JsonObject condition) => new() { ["not"] = condition };

@@ -64,6 +64,8 @@ internal static class Expressions
                 && (bool)Evaluate(both.Right)!,
             BinaryExpression { NodeType: ExpressionType.OrElse } either => (bool)Evaluate(either.Left)!
                 || (bool)Evaluate(either.Right)!,
+            BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } flags when flags.Left.Type == typeof(bool) =>
+                Equals(Evaluate(flags.Left), Evaluate(flags.Right)) == (flags.NodeType == ExpressionType.Equal),
 
             // The interpreter knows no spans, so it gets neither this nor the logic around it.
             MethodCallExpression

@@ -17,6 +17,21 @@ internal sealed class QueryTranslator(StoredPlaces places)
     /// <summary>For such a type, <c>==</c> asks whether both are one object, which after a read they never are.</summary>
     private static bool ComparesReferences(BinaryExpression comparison) => comparison is { Method: null, Left.Type.IsValueType: false };
 
+    /// <summary>A test that meets null or a missing item is false, as it is in the database.</summary>
+    private static bool HoldsForInitial(Expression test, Expression list)
+    {
+        try
+        {
+            return Expressions.Evaluate(test) is true;
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return exception is NullReferenceException or ArgumentNullException or KeyNotFoundException or IndexOutOfRangeException or ArgumentOutOfRangeException
+                ? false
+                : throw Expressions.Refuse(list, "this test cannot be run on its initial items; let it begin empty");
+        }
+    }
+
     private JsonObject Translate(Expression condition) =>
         condition switch
         {
@@ -127,7 +142,9 @@ internal sealed class QueryTranslator(StoredPlaces places)
             throw Expressions.Refuse(place.Source, "a read gives another object; declare it as a text or a number");
         var stored = Array.Find(Expressions.OperandsOf(call), places.IsStored)!;
         var type = stored is UnaryExpression boxing && stored.Type == typeof(object) ? boxing.Operand.Type : stored.Type;
-        return type.IsInstanceOfType(value) ? Equal(place, value) : Constant(holds: false);
+        return type.IsInstanceOfType(value) ? Equal(place, value)
+            : Type.GetTypeCode(place.Shape.Plain) != TypeCode.Object ? Constant(holds: false)
+            : throw Expressions.Refuse(call, "compare it with a value of its own type");
     }
 
     private JsonObject IsListed(Expression call, Expression list, Expression item, bool? ignoresCase)
@@ -181,7 +198,7 @@ internal sealed class QueryTranslator(StoredPlaces places)
         if (!places.IsStored(list))
         {
             var values = ListOf(call, list).Cast<object?>();
-            return Join("or", values.Select(each => Translate(Expressions.Replace(test, element, Expression.Constant(each, element.Type)))));
+            return AnyOf([.. values.Select(each => Translate(Expressions.Replace(test, element, Expression.Constant(each, element.Type))))]);
         }
 
         if (list is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var source, LambdaExpression { Parameters: [var inner] } step] } linq)
@@ -212,6 +229,6 @@ internal sealed class QueryTranslator(StoredPlaces places)
         bool HasMatch(object? initial) =>
             (StoredPlace.ItemsOf(initial) ?? [])
                 .Select(item => Expression.Constant(part is null ? item : Expressions.PropertyOf(item, part), element.Type))
-                .Any(item => ValueShape.Try(() => Expressions.Evaluate(Expressions.Replace(test, element, item))) is true);
+                .Any(item => HoldsForInitial(Expressions.Replace(test, element, item), list.Source));
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ScalarForm
         var sample = SampleOf(_type) is { } value ? ValueShape.Try(() => shape.Write(value)) : null;
         var text = sample?.GetValueKind() == JsonValueKind.String ? (string?)sample : null;
         IsNumber = sample?.GetValueKind() == JsonValueKind.Number;
-        IsScalar = sample is JsonValue || (!_type.IsValueType && shape.FindItems() is null && shape.TryRead("{}") is null);
+        IsScalar = sample is JsonValue || (!_type.IsValueType && !shape.HasParts);
         IsTime =
             IsInstant
             && text?.StartsWith("2001-02-0", StringComparison.Ordinal) == true

@@ -23,7 +23,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     private const int MaxDefaultLength = 1024;
 
     /// <summary>An initial value within so many days of the present probably comes from a clock.</summary>
-    private const int ClockDays = 400;
+    private const int ClockDays = 1;
 
     private static readonly PartShape Counts = new(typeof(int), count => JsonValue.Create((int)count));
 
@@ -69,10 +69,14 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             ?? throw Expressions.Refuse(access, $"the serializer does not store that member; {AdviceFor(owner)}");
         var step = PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
         var blank = member.Get is null ? null : Read("{}") ?? Read(SampleWithout(member.Name));
-        return Below(access, step, member.Shape, each => Expressions.Get(access.Member, each), blank is null ? member.LeftOut : Get(blank)) with
+        return Below(access, step, member.Shape, each => Expressions.Get(access.Member, each), blank is null ? OfSubclasses() : Get(blank)) with
         {
             ReadInOwner = json => Get(Read($"{{{JsonValue.Create(member.Name).ToJsonString()}:{json}}}")),
         };
+
+        // If the classes disagree, the default of the type is at least what a serializer leaves out.
+        object? OfSubclasses() =>
+            member.Get is not null && Shape.Subclasses.Select(each => Get(each.TryRead("{}"))).DistinctBy(each => each is ValueType or string ? each : each?.GetType()).ToList() is [{ } common] ? common : member.LeftOut;
 
         object? Get(object? holder) => holder is null ? null : ValueShape.Try(() => member.Get?.Invoke(holder));
     }

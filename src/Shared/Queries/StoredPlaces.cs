@@ -46,7 +46,7 @@ internal sealed class StoredPlaces
             : throw Expressions.Refuse(member.Body, "it is not stored as a number; add a member that is");
     }
 
-    public static JsonObject IndexFieldOf(LambdaExpression member, ValueShape? shape)
+    public static JsonObject IndexFieldOf(LambdaExpression member, ValueShape? shape, bool hasWholeIds = false)
     {
         var places = Of(member, shape);
         var place = Expressions.Unwrap(member.Body) switch
@@ -57,7 +57,7 @@ internal sealed class StoredPlaces
         };
         if (place.Shape.FindItems() is { Keys: null })
             place = place.Elements();
-        return (place.Shape.IdParts is [var telling, ..] ? place.IdPart(telling) : place).ToIndexField();
+        return (!hasWholeIds && place.Shape.IdParts is [var telling, ..] ? place.IdPart(telling) : place).ToIndexField();
     }
 
     /// <summary>The places in a lambda that takes an element.</summary>

@@ -31,6 +31,8 @@ internal sealed class SystemJsonShape : ValueShape
     public override IEnumerable<(string Name, Type Type)> Arguments =>
         Lenient.Properties.Where(each => each.AssociatedParameter is not null).Select(each => (each.Name, each.PropertyType));
 
+    public override bool HasParts => Parts.Kind != JsonTypeInfoKind.None;
+
     private JsonSerializerOptions Options => _info.Options;
 
     /// <summary>Our own converters hide the members of a type, and its elements.</summary>
@@ -43,7 +45,7 @@ internal sealed class SystemJsonShape : ValueShape
     private JsonTypeInfo Lenient => field ??= (Parts.Kind == JsonTypeInfoKind.Object ? Try(WithoutRequired) : null) ?? _info;
 
     /// <summary>The handling of numbers does not reach into an object.</summary>
-    private bool HasScalars => ((SystemJsonShape?)FindItems()?.Values ?? this).Parts.Kind == JsonTypeInfoKind.None;
+    private bool HasScalars => !(FindItems()?.Values ?? this).HasParts;
 
     public static SystemJsonShape Of(JsonTypeInfo info) => Known.GetValue(info, each => new(each));
 
@@ -55,6 +57,8 @@ internal sealed class SystemJsonShape : ValueShape
     public override JsonNode? Write(object value) => JsonSerializer.SerializeToNode(value, _info);
 
     public override object? Read(string json) => JsonSerializer.Deserialize(json, Lenient);
+
+    protected override ValueShape ShapeOfClass(Type below) => Of(Options.GetTypeInfo(below));
 
     protected override NamedMember? Describe(MemberInfo member)
     {
@@ -70,7 +74,7 @@ internal sealed class SystemJsonShape : ValueShape
             return null;
         var shape = ShapeOf(found, member);
         var creation = found.ObjectCreationHandling ?? Parts.PreferredPropertyObjectCreationHandling ?? Options.PreferredObjectCreationHandling;
-        var isRead = found is not { Set: null, AssociatedParameter: null } || (creation == JsonObjectCreationHandling.Populate && shape.Parts.Kind != JsonTypeInfoKind.None);
+        var isRead = found is not { Set: null, AssociatedParameter: null } || (creation == JsonObjectCreationHandling.Populate && shape.HasParts);
         var omitsDefault = found.ShouldSerialize is not null || Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
 
         // A read fails without a required member, so such a value must not match.
@@ -100,10 +104,9 @@ internal sealed class SystemJsonShape : ValueShape
 
     private JsonTypeInfo? WithoutRequired()
     {
-        var type = Plain.IsAbstract ? Concrete : Plain;
         var own = Options.TypeInfoResolver is ValueJson.IReflected reflected
-            ? reflected.Describe(type, Options)
-            : Options.TypeInfoResolver?.GetTypeInfo(type, Options);
+            ? reflected.Describe(Plain, Options)
+            : Options.TypeInfoResolver?.GetTypeInfo(Plain, Options);
         foreach (var member in own?.Properties ?? [])
             member.IsRequired = false;
         return own;

@@ -32,8 +32,11 @@ internal abstract class ValueShape(Type type)
     /// <summary>The stored members that a read passes to the constructor.</summary>
     public virtual IEnumerable<(string Name, Type Type)> Arguments => [];
 
-    /// <summary>The class that a trial creates. Any class below an abstract one has its initial values.</summary>
-    protected Type Concrete => field ??= FindConcrete(Plain) ?? Declared;
+    /// <summary>Whether the serializer stores the values by their members or items.</summary>
+    public virtual bool HasParts => false;
+
+    /// <summary>Of an abstract type, which no trial can create: the classes below it.</summary>
+    public ValueShape[] Subclasses => field ??= [.. FindSubclasses(Plain).Select(each => Try(() => ShapeOfClass(each))).OfType<ValueShape>()];
 
     /// <summary>Runs a user's constructor, getter or converter on a value that it may refuse.</summary>
     public static T? Try<T>(Func<T?> trial)
@@ -70,11 +73,13 @@ internal abstract class ValueShape(Type type)
 
     protected virtual NamedMember? Describe(MemberInfo member) => null;
 
+    protected virtual ValueShape? ShapeOfClass(Type below) => null;
+
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "No read creates a class that was trimmed.")]
-    private static Type? FindConcrete(Type declared) =>
-        declared is { IsAbstract: true, IsInterface: false } && !Expressions.IsOfFramework(declared)
-            ? Try(declared.Assembly.GetTypes)?.FirstOrDefault(each => !each.IsAbstract && each.IsSubclassOf(declared))
-            : null;
+    private static Type[] FindSubclasses(Type declared) =>
+        declared.IsAbstract && !Expressions.IsOfFramework(declared)
+            ? Array.FindAll(Try(() => declared.Assembly.GetTypes()) ?? [], each => !each.IsAbstract && each.IsAssignableTo(declared))
+            : [];
 }
 
 /// <summary>A member as it is stored.</summary>

@@ -21,6 +21,8 @@ internal sealed class FakeQueries : IQueries, IIndexes
         CancellationToken cancellationToken
     ) => throw new NotSupportedException();
 
+    public bool Repeats(IndexDefinition requested, IndexDefinition existing) => throw new NotSupportedException();
+
     public Task DeleteAsync(string keyspace, string name, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 }

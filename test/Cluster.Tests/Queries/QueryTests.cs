@@ -1,7 +1,9 @@
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
@@ -118,6 +120,40 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [LongFact]
+    public async Task Beside_an_old_node_queries_go_on_and_then_the_index_is_widened()
+    {
+        const string Typed = "'prefix':'o/','limit':2,'orderBy':{'path':'$.total','read':{'ignoreCase':true,'defaults':[0]}}";
+        await _shop.SendAsync("PUT /v1/kv/shop/o/other", 201, "{'total':-1,'Total':1.5}");
+        await SetFormatAsync(NodeRow.FormatOf040);
+        await _shop.CreateIndexAsync();
+        await _shop.SendAsync($"PUT {_shop.IndexPath}-new", 503, "{'fields':[{'path':'$.total','as':'count'}]}");
+        var cursor = await _shop.CursorAsync();
+
+        Assert.Equal("1 -1", Shop.TotalsOf(await _shop.QueryAsync(Typed)));
+        await _shop.PutAsync(Enumerable.Range(1, 4_000));
+        var groups = await _shop.PagesAsync(",'groupBy':{'path':'$.total'}");
+        var sum = await _shop.QueryAsync("'sum':{'path':'$.total'},'where':{'path':'$.total','lt':3}");
+        var narrow = await _shop.QueryAsync(Typed);
+        Assert.Equal((4_000, 2, "-1 1"), (groups.Sum(page => page.GetProperty("groups").GetArrayLength()), sum.GetProperty("sum").GetInt32(), Shop.TotalsOf(narrow)));
+
+        await SetFormatAsync(NodeRow.FormatOf050);
+        await _shop.SendAsync($"PUT {_shop.IndexPath}", 200, "{'prefix':'o/','fields':[{'path':'$.total','default':0}]}");
+        await _shop.UntilReadyAsync();
+
+        var wide = await _shop.QueryAsync(Typed);
+        Assert.Equal(("1 -1", "totals"), (Shop.TotalsOf(wide), Text(wide, "index")));
+        Assert.Equal("2 3", Shop.TotalsOf(await _shop.QueryAsync($"{Typed},'cursor':'{Text(narrow, "cursor")}'")));
+        Assert.Equal("2 1 -1", await _shop.TotalsAsync(cursor));
+
+        async Task SetFormatAsync(int format)
+        {
+            await _cluster.Service<CatalogCache>(0).UpdateAsync(view => [MetaChange.Put(MetaRows.NodeKey(view.Members.Last().Name), view.Members.Last() with { RecordFormat = format })], Token);
+            for (var node = 0; node < 3; node++)
+                await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
+        }
+    }
+
+    [LongFact]
     public async Task The_shortest_way_wins()
     {
         const string Active = "{'path':'$.active','eq':null}";
@@ -166,7 +202,13 @@ public sealed class QueryTests : IAsyncLifetime
 
         Assert.Contains(Shop.Index.Replace('\'', '"'), Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"), StringComparison.Ordinal);
         await CountAsync();
-        await _shop.CreateIndexAsync();
+        for (var node = 0; node < 3; node++)
+            _cluster.SetFreeBytes(node, 0);
+        await _shop.SendAsync($"PUT {_shop.IndexPath}", 201, Shop.Index);
+        Assert.Equal("index_not_ready", Text(await _shop.QueryAsync(Shop.Ordered, 503), "code"));
+        for (var node = 0; node < 3; node++)
+            _cluster.SetFreeBytes(node, null);
+        await _shop.UntilReadyAsync();
         await CountAsync();
 
         async Task CountAsync()

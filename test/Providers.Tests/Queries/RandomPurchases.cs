@@ -127,6 +127,7 @@ internal sealed class RandomPurchases(Random random)
             p => p.Roles.Contains("ada"),
             p => p.Roles.Contains(text),
             p => p.Roles.TrueForAll(role => role.StartsWith('a')),
+            p => p.Roles.All(role => texts.Contains(role)),
             p => p.Stock.ContainsKey(text),
             p => p.Stock[text].Amount <= number,
             p => p.Stock.Count == number,

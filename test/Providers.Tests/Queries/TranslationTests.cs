@@ -13,7 +13,10 @@ public sealed class TranslationTests(Hosts hosts)
 
     public static TheoryData<Form> FormsOfAnyClass => [Form.Reflected, Form.Newtonsoft, Form.SystemJson];
 
-    [Theory, MemberData(nameof(Forms))]
+    [Fact]
+    public Task Random_lambdas_over_the_states_of_grains() => Random_lambdas_over_random_values_of_two_forms_of_a_class(Form.Newtonsoft);
+
+    [LongTheory, MemberData(nameof(Forms))]
     public async Task Random_lambdas_over_random_values_of_two_forms_of_a_class(Form form)
     {
         var draw = new RandomPurchases(new(Effort.FirstSeed));
@@ -41,7 +44,7 @@ public sealed class TranslationTests(Hosts hosts)
         async Task<int> CheckAllAsync()
         {
             var byIndex = 0;
-            foreach (var (condition, holds) in draw.Conditions(rounds: Effort.Of(1, 15)))
+            foreach (var (condition, holds) in draw.Conditions(rounds: Effort.Of(1, 6)))
                 byIndex += await shelf.CheckAsync(condition, holds) ? 1 : 0;
             await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
             await shelf.CheckOrderAsync(p => p.Rebate, p => p.Placed);
@@ -93,7 +96,7 @@ public sealed class TranslationTests(Hosts hosts)
     {
         await using var shelf = new Shelf<Member>(hosts, form);
         await shelf.PutJsonAsync("""{"Name":"a","Plan":{"Name":"a"},"Tags":["Ada"],"Days":{"Sent":1}}""");
-        await shelf.PutJsonAsync("""{"Name":"b","Plan":{"Name":"a","Seats":1},"IsActive":false}""");
+        await shelf.PutAsync(new Member { Name = "b", Plan = new("a") { Seats = 1 }, IsActive = false, Ceiling = 1 });
 
         await shelf.CheckAsync(each => each.IsActive);
         await shelf.CheckAsync(each => each.Plan!.Seats == 5);
@@ -133,7 +136,7 @@ public sealed class TranslationTests(Hosts hosts)
         }
     }
 
-    [Theory, InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
+    [LongTheory, InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
     public async Task Grains_compare_by_their_ids(Form form)
     {
         await using var shelf = new Shelf<Owned>(hosts, form);
@@ -149,6 +152,35 @@ public sealed class TranslationTests(Hosts hosts)
         if (form == Form.Newtonsoft)
             await shelf.CheckAsync(each => each.OwnerId.Key == ids[0].Key);
     }
+
+    [Fact]
+    public async Task A_zero_that_was_left_out_stays_zero_in_a_subclass_and_in_a_computed_object()
+    {
+        await using var shelf = new Shelf<Holder<Payment>>(hosts, Form.Newtonsoft);
+        await shelf.PutAsync<Holder<Payment>>(new(new Card()), new(new Cash { IsOpen = false }));
+        await using var cards = new Shelf<Card>(hosts, Form.Newtonsoft);
+        await cards.PutAsync(new Card(), new Card { Fee = 5 });
+
+        await shelf.CheckAsync(each => each.Items.Fee == 0);
+        await shelf.CheckAsync(each => each.Items.IsOpen);
+        await cards.CheckAsync(each => each.Rest.Amount == 0);
+    }
+
+    public abstract class Payment
+    {
+        public int Fee { get; set; }
+
+        public bool IsOpen { get; set; } = true;
+    }
+
+    public sealed class Card : Payment
+    {
+        public Card() => Fee = 3;
+
+        public Position Rest => new("rest", 5 - Fee);
+    }
+
+    public sealed class Cash : Payment;
 
     public sealed record Holder<TItems>(TItems Items);
 

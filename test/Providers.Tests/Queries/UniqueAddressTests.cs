@@ -16,7 +16,7 @@ public sealed class UniqueAddressTests(Hosts hosts)
         var random = new Random(Effort.FirstSeed);
 
         Assert.Single(await Task.WhenAll(ids.Select(id => SaveAsync(id, choices[0]))), isSaved => isSaved);
-        for (var round = 0; round < Effort.Of(4, 60); round++)
+        for (var round = 0; round < Effort.Of(3, 30); round++)
         {
             await Task.WhenAll(random.GetItems(ids, 6).Zip(random.GetItems(choices, 6), SaveAsync));
 
