@@ -58,8 +58,21 @@ public sealed partial class Keyspace<T>
             .Exact(isExact)
             .Named("query", Name);
         var page = (await _transport.SendAsync(call, cancellationToken)).Read(WireJson.Default.QueryPage);
-        return new(page.Items?.ConvertAll(convert) ?? [], page.Count, page.Cursor, page.ReadTimestamp) { Index = page.Index, Examined = page.Examined, PassedOver = page.PassedOver,
- Groups = page.Sum is { } sum ? [new("null", page.Count, sum, page.Skipped)] : page.Groups?.ConvertAll(each => new FoundGroup(each.Value.GetRawText(), each.Count, each.Sum, each.Skipped)) ?? [] };
+        return new(page.Items?.ConvertAll(convert) ?? [], page.Count, page.Cursor, page.ReadTimestamp)
+        {
+            Index = page.Index,
+            Examined = page.Examined,
+            PassedOver = page.PassedOver,
+            Groups = page.Sum is { } sum
+                ? [new("null", page.Count, sum, page.Skipped)]
+                : page.Groups?.ConvertAll(each => new FoundGroup(
+                    each.Value.GetRawText(),
+                    each.Count,
+                    each.Sum,
+                    each.Skipped
+                ))
+                    ?? [],
+        };
     }
 
     internal async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)

@@ -30,10 +30,12 @@ public sealed class StateQuery<T> : IAsyncEnumerable<StoredState<T>>
         new(_run.OrderBy(member, isDescending: true));
 
     /// <summary>Orders the ties of the order so far by a further member.</summary>
-    public StateQuery<T> ThenBy<TMember>(Expression<Func<T, TMember>> member) => new(_run.ThenBy(member, isDescending: false));
+    public StateQuery<T> ThenBy<TMember>(Expression<Func<T, TMember>> member) =>
+        new(_run.ThenBy(member, isDescending: false));
 
     /// <summary>The reverse of <see cref="ThenBy"/>.</summary>
-    public StateQuery<T> ThenByDescending<TMember>(Expression<Func<T, TMember>> member) => new(_run.ThenBy(member, isDescending: true));
+    public StateQuery<T> ThenByDescending<TMember>(Expression<Func<T, TMember>> member) =>
+        new(_run.ThenBy(member, isDescending: true));
 
     /// <summary>Reads a page. Only the last one has fewer matches than the limit, and it can be empty.</summary>
     /// <param name="limit">1 to 10 000.</param>
@@ -54,13 +56,23 @@ public sealed class StateQuery<T> : IAsyncEnumerable<StoredState<T>>
 
     /// <summary>Adds a number of all matches in the database. Null adds nothing.</summary>
     /// <exception cref="OverflowException">The sum is too large for a decimal.</exception>
-    public Task<decimal> SumAsync<TNumber>(Expression<Func<T, TNumber>> number, CancellationToken cancellationToken = default) => _run.SumAsync(number, cancellationToken);
+    public Task<decimal> SumAsync<TNumber>(
+        Expression<Func<T, TNumber>> number,
+        CancellationToken cancellationToken = default
+    ) => _run.SumAsync(number, cancellationToken);
 
     /// <summary>Counts the matches with each value of a member. Null is a key too, if the type allows it.</summary>
-    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(Expression<Func<T, TKey>> key, CancellationToken cancellationToken = default) => _run.CountByAsync<TKey>(key, cancellationToken);
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
+        Expression<Func<T, TKey>> key,
+        CancellationToken cancellationToken = default
+    ) => _run.CountByAsync<TKey>(key, cancellationToken);
 
     /// <summary>Gives <see cref="SumAsync"/> for each group of <see cref="CountByAsync"/>.</summary>
-    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey, TNumber>(Expression<Func<T, TKey>> key, Expression<Func<T, TNumber>> number, CancellationToken cancellationToken = default) => _run.SumByAsync<TKey>(key, number, cancellationToken);
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey, TNumber>(
+        Expression<Func<T, TKey>> key,
+        Expression<Func<T, TNumber>> number,
+        CancellationToken cancellationToken = default
+    ) => _run.SumByAsync<TKey>(key, number, cancellationToken);
 
     /// <summary>Reads the first match; null if there is none.</summary>
     public Task<StoredState<T>?> FirstOrDefaultAsync(CancellationToken cancellationToken = default) =>

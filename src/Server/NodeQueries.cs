@@ -29,7 +29,21 @@ internal sealed class NodeQueries(NodeAccess node, IQueries queries, IIndexes in
             [.. page.Items.Select(convert)],
             page.Figures.Matched,
             QueryCursor.Format(next, query),
-            page.ReadTimestamp.ToString()) { Index = index, Examined = page.Figures.Examined, Groups = [.. result.Groups.Select(each => new FoundGroup(each.Value, each.Totals.Count, each.Totals.Sum, each.Totals.Skipped))] };
+            page.ReadTimestamp.ToString()
+        )
+        {
+            Index = index,
+            Examined = page.Figures.Examined,
+            Groups =
+            [
+                .. result.Groups.Select(each => new FoundGroup(
+                    each.Value,
+                    each.Totals.Count,
+                    each.Totals.Sum,
+                    each.Totals.Skipped
+                )),
+            ],
+        };
     }
 
     public async Task BuildIndexAsync(string keyspace, string name, byte[] body, CancellationToken cancellationToken)

@@ -11,15 +11,28 @@ public sealed class QueryVerbTests(ClusterFixture fixture)
     [InlineData("$.Title^=\"Star\"")]
     [InlineData("$.Title $= \"Star\"")]
     [InlineData("$.paid and $.total > 1")]
-    public Task Quotes_and_signs_become_no_part_of_a_name(string where) => _user.FailsAsync(2, "$[\"any name\"]", "query", "--count", "--where", where);
+    public Task Quotes_and_signs_become_no_part_of_a_name(string where) =>
+        _user.FailsAsync(2, "$[\"any name\"]", "query", "--count", "--where", where);
 
     [Fact]
     public async Task A_count_tells_what_it_has_seen_and_what_it_has_left_out()
     {
-        await _user.SucceedsAsync("put", "noted/a", """{"a.b=c":"x and y","max":"31"}""", "--content-type", "application/json");
+        await _user.SucceedsAsync(
+            "put",
+            "noted/a",
+            """{"a.b=c":"x and y","max":"31"}""",
+            "--content-type",
+            "application/json"
+        );
         await _user.SucceedsAsync("put", "noted/b", """{"max":31}""", "--content-type", "text/plain");
 
-        var one = await _user.SucceedsAsync("query", "noted/", "--count", "--where", """$["a.b=c"] = "x and y" and $.max != 1""");
+        var one = await _user.SucceedsAsync(
+            "query",
+            "noted/",
+            "--count",
+            "--where",
+            """$["a.b=c"] = "x and y" and $.max != 1"""
+        );
         var none = await _user.SucceedsAsync("query", "noted/", "--count", "--where", "$.max > 30");
 
         Assert.Equal(("1\n", "0\n"), (one.Text, none.Text));
@@ -54,9 +67,17 @@ public sealed class QueryVerbTests(ClusterFixture fixture)
             (await _user.SucceedsAsync("query", "asked/", "--where", """{"path":"$.n","in":[9,11]}""", "--count")).Lines
         );
         await _user.FailsAsync(2, "needs double quotes", "query", "--where", "$.s = ada");
-        Assert.Equal(["asked/b", "asked/c", "asked/a"], (await _user.SucceedsAsync("query", "asked/", "--order-by", "$.s", "--order-by", "$.n", "--keys-only")).Lines);
+        Assert.Equal(
+            ["asked/b", "asked/c", "asked/a"],
+            (
+                await _user.SucceedsAsync("query", "asked/", "--order-by", "$.s", "--order-by", "$.n", "--keys-only")
+            ).Lines
+        );
         Assert.Equal(["30"], (await _user.SucceedsAsync("query", "asked/", "--sum", "$.n")).Lines);
-        Assert.Equal(["20", "10"], (await _user.SucceedsAsync("query", "asked/", "--sum", "$.n", "--group-by", "$.s", "--json")).Members("sum"));
+        Assert.Equal(
+            ["20", "10"],
+            (await _user.SucceedsAsync("query", "asked/", "--sum", "$.n", "--group-by", "$.s", "--json")).Members("sum")
+        );
 
         await _user.SucceedsAsync("index", "create", "by-n", "--prefix", "asked/", "--field", "$.n");
 

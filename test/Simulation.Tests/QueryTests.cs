@@ -32,7 +32,9 @@ public sealed class QueryTests
     {
         using var made = DeliberateErrors.Make(typeof(IndexFaults), nameof(IndexFaults.BuildsNarrow));
 
-        Assert.All(Enumerable.Range(Effort.FirstSeed, 20), seed => Assert.Null(QueryRun.One(seed, Trace.None).Violation));
+        Assert.All(Enumerable.Range(Effort.FirstSeed, 20), seed =>
+            Assert.Null(QueryRun.One(seed, Trace.None).Violation)
+        );
     }
 
     [LongTheory]

@@ -49,10 +49,12 @@ internal sealed class IndexesApi(IIndexes indexes)
         group
             .MapPut("/indexes/{index}", PutAsync)
             .Needs(Creator)
-.WithName("createIndex")
+            .WithName("createIndex")
             .WithSummary("Create an index")
-            .WithDescription("It is built in the background. It changes the speed of queries, never their answers. "
- + "Every API key that sees an index can repeat its definition.")
+            .WithDescription(
+                "It is built in the background. It changes the speed of queries, never their answers. "
+                    + "Every API key that sees an index can repeat its definition."
+            )
             .WithPath("index", NameText)
             .WithJsonBody(typeof(IndexBody), required: true)
             .WithAnswer(StatusCodes.Status201Created, "It is being built.", typeof(IndexView))
@@ -137,7 +139,8 @@ internal sealed class IndexesApi(IIndexes indexes)
             if (indexes.Repeats(requested, existing.Definition))
                 return existing;
         }
-        catch (GrainDbException refusal) when (ErrorTable.Of(refusal.Failure.Code).Status < StatusCodes.Status500InternalServerError)
+        catch (GrainDbException refusal)
+            when (ErrorTable.Of(refusal.Failure.Code).Status < StatusCodes.Status500InternalServerError)
         {
             // Whatever is wrong with it, it repeats nothing.
         }

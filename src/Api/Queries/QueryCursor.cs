@@ -37,7 +37,12 @@ internal static class QueryCursor
         if (position is null)
             return null;
         Span<byte> header = stackalloc byte[HeaderLength];
-        header[0] = (byte)(Kind | (position.IsOf040 ? 0 : After040) | (position.IsSorted ? Sorted : 0) | (position.IsNarrow ? Narrow : 0));
+        header[0] = (byte)(
+            Kind
+            | (position.IsOf040 ? 0 : After040)
+            | (position.IsSorted ? Sorted : 0)
+            | (position.IsNarrow ? Narrow : 0)
+        );
         Hash(query, position.IsOf040).CopyTo(header[1..]);
         BinaryPrimitives.WriteUInt64BigEndian(header[9..], position.ReadTimestamp.Value);
         BinaryPrimitives.WriteUInt64BigEndian(header[17..], position.EntriesAt.Value);
@@ -47,7 +52,10 @@ internal static class QueryCursor
 
     public static QueryPosition Parse(string text, QueryRequest query)
     {
-        if (!OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body) || (body[0] & ~(After040 | Sorted | Narrow)) != Kind)
+        if (
+            !OpaqueText.TryParse(text, HeaderLength, HeaderLength + MaxResumeKey, out var body)
+            || (body[0] & ~(After040 | Sorted | Narrow)) != Kind
+        )
             throw ScanCursor.Malformed();
         var isOf040 = (body[0] & After040) == 0;
         if (!body[1..9].SequenceEqual(Hash(query, isOf040)))
@@ -56,7 +64,13 @@ internal static class QueryCursor
             new(BinaryPrimitives.ReadUInt64BigEndian(body[9..])),
             body[HeaderLength..].ToArray(),
             new(body[25..HeaderLength], bigEndian: true),
-            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))) { IsOf040 = isOf040, IsSorted = (body[0] & Sorted) != 0, IsNarrow = (body[0] & Narrow) != 0 };
+            new(BinaryPrimitives.ReadUInt64BigEndian(body[17..]))
+        )
+        {
+            IsOf040 = isOf040,
+            IsSorted = (body[0] & Sorted) != 0,
+            IsNarrow = (body[0] & Narrow) != 0,
+        };
     }
 
     private static byte[] Hash(QueryRequest query, bool isOf040)
@@ -82,7 +96,11 @@ internal static class QueryCursor
         if (json.ValueKind == JsonValueKind.Object)
         {
             foreach (var member in json.EnumerateObject().OrderBy(NameOf, StringComparer.Ordinal))
-                Append(text.Append(NameOf(member)), isOf040 || !MayMove(NameOf(member)) ? member.Value : default, isOf040);
+                Append(
+                    text.Append(NameOf(member)),
+                    isOf040 || !MayMove(NameOf(member)) ? member.Value : default,
+                    isOf040
+                );
         }
         else if (json.ValueKind == JsonValueKind.Array)
         {

@@ -25,7 +25,8 @@ public sealed record QueryField(
 public sealed record QueryRead(
     [property: Description("The names behind dots ignore case.")] bool? IgnoreCase,
     [property: Description("A $ref stands for the object with that $id.")] bool? Refs,
-    [property: Description("For each step but [*]: the value if its owner lacks it.")] IReadOnlyList<JsonElement>? Defaults
+    [property: Description("For each step but [*]: the value if its owner lacks it.")]
+        IReadOnlyList<JsonElement>? Defaults
 );
 
 /// <summary>A field without [*], and a direction. Ties follow the key.</summary>

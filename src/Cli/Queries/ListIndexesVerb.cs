@@ -13,7 +13,9 @@ internal sealed class ListIndexesVerb()
 {
     /// <summary>A field as <c>--field</c> takes it.</summary>
     public static string Show(JsonElement field) =>
-        field.GetPropertyCount() == 1 && QueryArguments.IsPlain(field.Text("path")) ? field.Text("path") : field.GetRawText();
+        field.GetPropertyCount() == 1 && QueryArguments.IsPlain(field.Text("path"))
+            ? field.Text("path")
+            : field.GetRawText();
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {

@@ -53,7 +53,11 @@ internal static partial class QueryArguments
             ">=" => "gte",
             _ => "eq",
         };
-        return new() { ["path"] = CheckPath("--where", parts["path"].Value.Trim()), [word] = Parse("--where", parts["value"].Value.Trim()) };
+        return new()
+        {
+            ["path"] = CheckPath("--where", parts["path"].Value.Trim()),
+            [word] = Parse("--where", parts["value"].Value.Trim()),
+        };
     }
 
     private static JsonNode? Parse(string option, string json)

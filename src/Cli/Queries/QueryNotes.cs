@@ -20,7 +20,9 @@ internal static class QueryNotes
     {
         if (first?.Value is not { } value || where is null)
             return "No match. None of these keys has a JSON value.";
-        var found = PathsOf(JsonNode.Parse(where)).Distinct(StringComparer.Ordinal).Select(path => $"{Show(path, value.Bytes.Span)} at {path}");
+        var found = PathsOf(JsonNode.Parse(where))
+            .Distinct(StringComparer.Ordinal)
+            .Select(path => $"{Show(path, value.Bytes.Span)} at {path}");
         return $"No match. The first value, {first.Key}, has {string.Join(", and ", found.DefaultIfEmpty("no tested path"))}. "
             + "Types never convert: \"1\" is not 1. An import of CSV makes numbers only with --column-type.";
     }
@@ -37,7 +39,9 @@ internal static class QueryNotes
     private static string Show(string path, ReadOnlySpan<byte> value)
     {
         var document = new Document(value, followsRefs: false);
-        var text = Encoding.UTF8.GetString(FieldPath.Parse(path, Dialect.None, isStored: true).Find(document, document.Root).Json);
+        var text = Encoding.UTF8.GetString(
+            FieldPath.Parse(path, Dialect.None, isStored: true).Find(document, document.Root).Json
+        );
         return text.Length == 0 ? "nothing"
             : text.Length <= ShownCharacters ? text
             : $"{string.Concat(text.EnumerateRunes().Take(ShownCharacters))}…";

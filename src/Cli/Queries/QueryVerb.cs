@@ -25,7 +25,11 @@ internal sealed class QueryVerb : KeyspaceVerb
         Description = "A path, or a field as JSON. Can be repeated. More than 100000 keys need an index.",
     };
     private readonly Option<string> _sum = OptionTypes.Text("--sum", "FIELD", "Print only the sum of all matches.");
-    private readonly Option<string> _groupBy = OptionTypes.Text("--group-by", "FIELD", "Print the count, and the sum, for each value of this field.");
+    private readonly Option<string> _groupBy = OptionTypes.Text(
+        "--group-by",
+        "FIELD",
+        "Print the count, and the sum, for each value of this field."
+    );
     private readonly Option<bool> _descending = OptionTypes.Flag("--descending", "Begin with the highest value.");
     private readonly Option<int?> _limit = OptionTypes.Count("--limit", "At most this many keys. Default: all.");
     private readonly Option<bool> _keysOnly = OptionTypes.Flag("--keys-only", "Print only the keys, one a line.");
@@ -43,7 +47,10 @@ internal sealed class QueryVerb : KeyspaceVerb
         )
     {
         Add(_prefix);
-        foreach (var option in (Option[])[_where, _suffix, _orderBy, _descending, _limit, _keysOnly, _count, _sum, _groupBy, _asOf])
+        foreach (
+            var option in (Option[])
+                [_where, _suffix, _orderBy, _descending, _limit, _keysOnly, _count, _sum, _groupBy, _asOf]
+        )
             Add(option);
     }
 
@@ -59,8 +66,15 @@ internal sealed class QueryVerb : KeyspaceVerb
         });
         if (!await PrintAsync(context, query, text, cancellationToken) && !output.IsJson)
         {
-            var first = await ReadAsync(new(text.Prefix, text.Suffix) { AsOf = text.AsOf, Limit = 1 }, cancellationToken);
-            output.Note(first is { Items: [], Cursor: not null } ? "No match." : QueryNotes.OfNoMatch(first.Items is [var row] ? row : null, text.Where));
+            var first = await ReadAsync(
+                new(text.Prefix, text.Suffix) { AsOf = text.AsOf, Limit = 1 },
+                cancellationToken
+            );
+            output.Note(
+                first is { Items: [], Cursor: not null }
+                    ? "No match."
+                    : QueryNotes.OfNoMatch(first.Items is [var row] ? row : null, text.Where)
+            );
         }
 
         if (passedOver > 0)
@@ -68,28 +82,56 @@ internal sealed class QueryVerb : KeyspaceVerb
         return ExitCode.Success;
 
         Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
-            Keyspace(context).QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
+            Keyspace(context)
+                .QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
     }
 
     private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)
     {
         var columns = text.Sum is null ? 2 : 3;
         using var table = output.Table(((string[])["VALUE", "COUNT", "SUM"])[..columns]);
-        var sorted = groups.OrderBy(each => SortKey.Of(Encoding.UTF8.GetBytes(each.Value), Reading.Value, int.MaxValue), ByteOrder.Instance);
+        var sorted = groups.OrderBy(
+            each => SortKey.Of(Encoding.UTF8.GetBytes(each.Value), Reading.Value, int.MaxValue),
+            ByteOrder.Instance
+        );
         foreach (var (json, count, sum, skipped) in sorted.Take(text.Limit ?? int.MaxValue))
         {
             var value = JsonElement.Parse(json);
             if (text.GroupBy is null)
-                output.Result(new { count, sum, skipped }, $"{sum}");
+                output.Result(
+                    new
+                    {
+                        count,
+                        sum,
+                        skipped,
+                    },
+                    $"{sum}"
+                );
             else if (output.IsJson)
-                output.Json(text.Sum is null ? new { value, count } : (object)new { value, count, sum, skipped });
+                output.Json(
+                    text.Sum is null
+                        ? new { value, count }
+                        : (object)
+                            new
+                            {
+                                value,
+                                count,
+                                sum,
+                                skipped,
+                            }
+                );
             else
                 table.Add(((string[])[json, $"{count}", $"{sum}"])[..columns]);
         }
     }
 
     /// <returns>Whether there was a match.</returns>
-    private async Task<bool> PrintAsync(VerbContext context, QueryRun<Row> query, QueryText text, CancellationToken cancellationToken)
+    private async Task<bool> PrintAsync(
+        VerbContext context,
+        QueryRun<Row> query,
+        QueryText text,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -98,7 +140,9 @@ internal sealed class QueryVerb : KeyspaceVerb
                 var groups = await query.AddPagesAsync(text, cancellationToken);
                 PrintGroups(context.Output, text, groups);
                 if (groups.Sum(group => group.Skipped) is > 0 and var skipped)
-                    context.Output.Note($"The sum skipped {skipped} without a number. For CSV, import has --column-type.");
+                    context.Output.Note(
+                        $"The sum skipped {skipped} without a number. For CSV, import has --column-type."
+                    );
                 return groups.Any(group => group.Count > 0);
             }
 
@@ -116,7 +160,8 @@ internal sealed class QueryVerb : KeyspaceVerb
         {
             throw new VerbException($"The sum is beyond {decimal.MaxValue}. Add fewer keys.", ExitCode.Failed);
         }
-        catch (GrainDbException refusal) when (refusal.Code == "index_needed" && refusal.Detail.Contains('{', StringComparison.Ordinal))
+        catch (GrainDbException refusal)
+            when (refusal.Code == "index_needed" && refusal.Detail.Contains('{', StringComparison.Ordinal))
         {
             var command = CreateIndexVerb.CommandFor(KeyspaceName(context), refusal.Detail);
             throw new VerbException(
@@ -141,8 +186,11 @@ internal sealed class QueryVerb : KeyspaceVerb
             text = text.ThenBy(QueryArguments.ReadField(_orderBy.Name, order), context.Get(_descending));
         if (text.Order is not [] && (text.GroupBy ?? text.Sum) is not null)
             throw new VerbException("--order-by cannot be combined with --sum or --group-by.");
-        return context.Get(_descending) && text.Order is [] ? throw new VerbException("--descending needs --order-by.") : text;
+        return context.Get(_descending) && text.Order is []
+            ? throw new VerbException("--descending needs --order-by.")
+            : text;
 
-        string? FieldOf(Option<string> option) => context.Get(option) is { } given ? QueryArguments.ReadField(option.Name, given).ToJsonString() : null;
+        string? FieldOf(Option<string> option) =>
+            context.Get(option) is { } given ? QueryArguments.ReadField(option.Name, given).ToJsonString() : null;
     }
 }

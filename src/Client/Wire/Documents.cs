@@ -29,7 +29,18 @@ internal sealed record ListedKeyspace(string Name, string? Conflict, bool System
 internal sealed record ScanPage(List<RowDocument> Items, string? Cursor, string ReadTimestamp);
 
 /// <summary>A page of a query.</summary>
-internal sealed record QueryPage(List<RowDocument>? Items, long Count, string? Cursor, string ReadTimestamp, string? Index, long Examined, long PassedOver, decimal? Sum, long Skipped, List<GroupDocument>? Groups);
+internal sealed record QueryPage(
+    List<RowDocument>? Items,
+    long Count,
+    string? Cursor,
+    string ReadTimestamp,
+    string? Index,
+    long Examined,
+    long PassedOver,
+    decimal? Sum,
+    long Skipped,
+    List<GroupDocument>? Groups
+);
 
 internal sealed record GroupDocument(JsonElement Value, long Count, decimal Sum, long Skipped);
 

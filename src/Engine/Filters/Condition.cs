@@ -84,7 +84,8 @@ internal sealed class AnyElement(Field list, Condition inner) : Condition([list,
     {
         var holds = false;
         for (var at = 0; !holds && JsonWalk.TryNextMember(json, ref at, out var name, out var value); )
-            holds = !list.Path.Hides(name) && inner.Holds(document, [(byte)'[', .. name, (byte)',', .. value, (byte)']']);
+            holds =
+                !list.Path.Hides(name) && inner.Holds(document, [(byte)'[', .. name, (byte)',', .. value, (byte)']']);
         return holds;
     }
 }

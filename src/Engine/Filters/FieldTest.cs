@@ -29,7 +29,8 @@ internal sealed class FieldTest(TestKind kind, byte[][] operands, Reading readin
     public int LongestKey => _keys.Max(key => (int?)key.Length) ?? 0;
 
     /// <summary>The operands as entries have them.</summary>
-    public IEnumerable<byte[]> EntryKeys => operands.Select(operand => SortKey.Of(operand, reading, QueryLimits.EntryFieldLength));
+    public IEnumerable<byte[]> EntryKeys =>
+        operands.Select(operand => SortKey.Of(operand, reading, QueryLimits.EntryFieldLength));
 
     /// <summary>Takes the <see cref="SortKey"/> of a value.</summary>
     public bool Holds(ReadOnlySpan<byte> key) =>

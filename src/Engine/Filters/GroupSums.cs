@@ -13,8 +13,10 @@ namespace GrainDb.Engine.Filters;
 /// </summary>
 internal sealed class GroupSums(Field? groupBy, Field? summed) : Digest
 {
-    private readonly Dictionary<byte[], Totals>.AlternateLookup<ReadOnlySpan<byte>> _groups =
-        new Dictionary<byte[], Totals>(ByteOrder.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
+    private readonly Dictionary<byte[], Totals>.AlternateLookup<ReadOnlySpan<byte>> _groups = new Dictionary<
+        byte[],
+        Totals
+    >(ByteOrder.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
     private readonly bool _followsRefs = groupBy is { FollowsRefs: true } || summed is { FollowsRefs: true };
     private byte[] _key = [SortKey.Null];
     private int _length = 1,

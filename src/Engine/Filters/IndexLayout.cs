@@ -30,17 +30,25 @@ internal sealed class IndexLayout(IndexDefinition definition)
 
     public IndexDefinition Definition => definition;
 
-    public Field[] Fields { get; } = Array.ConvertAll(QueryParser.ReadFields(definition.Fields), each => each.In(Dialect.None, each.Reading));
+    public Field[] Fields { get; } =
+        Array.ConvertAll(QueryParser.ReadFields(definition.Fields), each => each.In(Dialect.None, each.Reading));
 
     /// <summary>Each way in which a query can read the fields. The first is that of 0.4.0.</summary>
     public EntryFields[] Variants => field ??= [.. Dialects.SelectMany(VariantsIn)];
 
     /// <summary>Without those that always agree with another.</summary>
-    private EntryFields[] Further => field ??= [.. Variants.Skip(1).Where(each => each.Dialect switch
-    {
-        Dialect.Typed => Array.Exists(Fields, one => one.HasDefault),
-        _ => each.NeedsWideIndex,
-    })];
+    private EntryFields[] Further =>
+        field ??= [
+            .. Variants
+                .Skip(1)
+                .Where(each =>
+                    each.Dialect switch
+                    {
+                        Dialect.Typed => Array.Exists(Fields, one => one.HasDefault),
+                        _ => each.NeedsWideIndex,
+                    }
+                ),
+        ];
 
     /// <summary>The length of an entry's mark and its first fields.</summary>
     public static int LengthOf(ReadOnlySpan<byte> entry, int fields)
@@ -91,7 +99,11 @@ internal sealed class IndexLayout(IndexDefinition definition)
         foreach (var variant in isWide ? Further : [])
         {
             // Without a reference, only a count shows that the serializer's own members are hidden.
-            if (variant.Fields[0].FollowsRefs && !document.HasRefs && Array.TrueForAll(Fields, each => each.Reading != Reading.Count))
+            if (
+                variant.Fields[0].FollowsRefs
+                && !document.HasRefs
+                && Array.TrueForAll(Fields, each => each.Reading != Reading.Count)
+            )
                 continue;
             var more = variant.EntriesOf(key, document);
             if (!more.SequenceEqual(entries, ByteOrder.Instance))
@@ -100,7 +112,18 @@ internal sealed class IndexLayout(IndexDefinition definition)
 
         // All entries of a key share a transaction, so the dialects together get no more than one could.
         return entries.Length > QueryLimits.MaxIndexedElements + 1
-            ? [.. Variants[0].EntriesOf(key, document).Union([[EntryMark, LongArray, .. key]], ByteOrder.Instance).Order(ByteOrder.Instance)]
+            ?
+            [
+                .. Variants[0]
+                    .EntriesOf(key, document)
+                    .Union(
+                        [
+                            [EntryMark, LongArray, .. key],
+                        ],
+                        ByteOrder.Instance
+                    )
+                    .Order(ByteOrder.Instance),
+            ]
             : entries;
     }
 
@@ -109,11 +132,16 @@ internal sealed class IndexLayout(IndexDefinition definition)
     /// <summary>A caseless field also serves its lowercase, which differs from it in a few rare letters.</summary>
     private IEnumerable<EntryFields> VariantsIn(Dialect dialect)
     {
-        IEnumerable<Field[]> variants = [[]];
+        IEnumerable<Field[]> variants =
+        [
+            [],
+        ];
         foreach (var each in Fields)
         {
             Reading[] readings = each.Reading == Reading.Caseless ? [each.Reading, Reading.Lowercase] : [each.Reading];
-            variants = variants.SelectMany(earlier => readings.Select(Field[] (reading) => [.. earlier, each.In(dialect, reading)]));
+            variants = variants.SelectMany(earlier =>
+                readings.Select(Field[] (reading) => [.. earlier, each.In(dialect, reading)])
+            );
         }
 
         return variants.Select(fields => new EntryFields(fields));

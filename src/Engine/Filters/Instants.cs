@@ -29,12 +29,7 @@ internal static class Instants
     {
         if (IsDate(text))
             return Read([.. text, .. "T00:00:00"u8]);
-        if (
-            text.Length < 19
-            || !IsDate(text[..10])
-            || !"Tt "u8.Contains(text[10])
-            || !Fits(text[11..19], "00:00:00"u8)
-        )
+        if (text.Length < 19 || !IsDate(text[..10]) || !"Tt "u8.Contains(text[10]) || !Fits(text[11..19], "00:00:00"u8))
             return null;
         var (cycle, year) = Math.DivRem((Two(text) * 100) + Two(text[2..]), YearsOfCycle);
         var (month, day, second) = (Two(text[5..]), Two(text[8..]), Two(text[17..]));

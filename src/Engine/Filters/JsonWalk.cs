@@ -57,7 +57,8 @@ internal static class JsonWalk
             var end = EndOfValue(json, start);
             if (
                 isAscii
-                    ? (hasEscapes || nameEnd - at == folded.Length + 2) && Ascii.EqualsIgnoreCase(Text(json[at..nameEnd]), folded)
+                    ? (hasEscapes || nameEnd - at == folded.Length + 2)
+                        && Ascii.EqualsIgnoreCase(Text(json[at..nameEnd]), folded)
                     : folded.SequenceEqual(Letters.Fold(Text(json[at..nameEnd])))
             )
                 found = json[start..end];
@@ -68,7 +69,12 @@ internal static class JsonWalk
     }
 
     /// <summary>Steps through an object, from <paramref name="at"/> zero. A name has its quotes.</summary>
-    public static bool TryNextMember(ReadOnlySpan<byte> json, scoped ref int at, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    public static bool TryNextMember(
+        ReadOnlySpan<byte> json,
+        scoped ref int at,
+        out ReadOnlySpan<byte> name,
+        out ReadOnlySpan<byte> value
+    )
     {
         name = value = [];
         var quote = SkipSeparator(json, at);

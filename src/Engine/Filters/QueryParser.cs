@@ -159,7 +159,11 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
         );
     }
 
-    private Field ReadSingle(QueryPart part, Dictionary<string, QueryPart> members, Dictionary<string, Reading> readings) =>
+    private Field ReadSingle(
+        QueryPart part,
+        Dictionary<string, QueryPart> members,
+        Dictionary<string, Reading> readings
+    ) =>
         ReadField(part, members, readings) is { Path.HasStar: false } field
             ? field
             : throw members["path"].Wrong("cannot have [*]");

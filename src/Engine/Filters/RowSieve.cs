@@ -72,7 +72,13 @@ internal sealed class RowSieve
         return page with { Items = items, ResumeKey = resume, Figures = Figures, Digest = ToDigest() };
     }
 
-    public static ScanItem WithoutValue(ScanItem row) => row with { ContentType = "", Value = default, LeaseDigest = null };
+    public static ScanItem WithoutValue(ScanItem row) =>
+        row with
+        {
+            ContentType = "",
+            Value = default,
+            LeaseDigest = null,
+        };
 
     /// <summary>To validate the values that do not match would halve the rate, so only their ends count.</summary>
     private static bool LooksLikeJson(ReadOnlySpan<byte> value) =>

@@ -105,14 +105,16 @@ internal static class SortKey
             _ => "0",
         };
 
-    private static string Quote(byte[] text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+    private static string Quote(byte[] text) =>
+        $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
     private static string FormatNumber(ReadOnlySpan<byte> key)
     {
         var isLong = key[0] is byte.MinValue or byte.MaxValue;
         var exponent = isLong ? BinaryPrimitives.ReadInt64BigEndian(key[1..]) : key[0] - 128;
         var digits = Encoding.ASCII.GetString(key[(isLong ? 1 + sizeof(long) : 1)..]);
-        return Math.Abs(exponent) > MaxPlainExponent ? string.Create(CultureInfo.InvariantCulture, $"0.{digits}e{exponent}")
+        return Math.Abs(exponent) > MaxPlainExponent
+                ? string.Create(CultureInfo.InvariantCulture, $"0.{digits}e{exponent}")
             : exponent <= 0 ? $"0.{new string('0', (int)-exponent)}{digits}"
             : exponent < digits.Length ? digits.Insert((int)exponent, ".")
             : digits.PadRight((int)exponent, '0');

@@ -21,7 +21,11 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
     private int _bytes;
 
     /// <summary>The stored row.</summary>
-    public ProgressRow Row { get; private set; } = new(context.Clock.Now(), Timestamp.Zero, Built: []) { NarrowFrom = context.MayWiden && !IndexFaults.BuildsNarrow ? null : [] };
+    public ProgressRow Row { get; private set; } =
+        new(context.Clock.Now(), Timestamp.Zero, Built: [])
+        {
+            NarrowFrom = context.MayWiden && !IndexFaults.BuildsNarrow ? null : [],
+        };
 
     /// <summary>A timestamp at which <see cref="Row"/> was current.</summary>
     public Timestamp SeenAt { get; private set; }

@@ -150,7 +150,11 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
 
         _version = writer.Version;
         Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
-        if (row is { NarrowFrom: not null, Doing.IsZero: true } && context.MayWiden && row.Done >= _widenFailedAt.Add(SaveEvery))
+        if (
+            row is { NarrowFrom: not null, Doing.IsZero: true }
+            && context.MayWiden
+            && row.Done >= _widenFailedAt.Add(SaveEvery)
+        )
         {
             _widenFailedAt = row.Done;
             var pause = await BuildAsync(writer, row.Done, stopping);
@@ -205,7 +209,8 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
 
             writer.Replace(
                 widens ? index.Layout.EntriesOf(item.Key.Span, item.Value.Span, isWide: false) : [],
-                index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null));
+                index.Layout.EntriesOf(item.Key.Span, item.Value.Span, widens || row.NarrowFrom is null)
+            );
         }
 
         await writer.CommitAsync(row.Reaching(page.ResumeKey), stopping);

@@ -37,13 +37,26 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
                 new(BinaryPrimitives.ReadUInt64BigEndian(value[1..])),
                 new(BinaryPrimitives.ReadUInt64BigEndian(value[9..])),
                 value[0] is Building or NarrowBuilding ? value[HeadBytes..].ToArray() : null
-            ) { NarrowFrom = value[0] switch { Building or Complete => null, Widening => value[HeadBytes..].ToArray(), _ => [] } }
+            )
+            {
+                NarrowFrom = value[0] switch
+                {
+                    Building or Complete => null,
+                    Widening => value[HeadBytes..].ToArray(),
+                    _ => [],
+                },
+            }
             : throw new InvalidDataException("the progress of an index has an unknown format");
 
     public byte[] Encode()
     {
         var head = new byte[HeadBytes];
-        head[0] = NarrowFrom switch { null => Built is null ? Complete : Building, [] => Built is null ? NarrowComplete : NarrowBuilding, _ => Widening };
+        head[0] = NarrowFrom switch
+        {
+            null => Built is null ? Complete : Building,
+            [] => Built is null ? NarrowComplete : NarrowBuilding,
+            _ => Widening,
+        };
         BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(1), Done.Value);
         BinaryPrimitives.WriteUInt64BigEndian(head.AsSpan(9), Doing.Value);
         return [.. head, .. Built ?? NarrowFrom ?? []];
@@ -51,10 +64,12 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
 
     public bool HasBuilt(ReadOnlySpan<byte> routingKey) => Built is null || routingKey.SequenceCompareTo(Built) < 0;
 
-    public bool IsWideAt(ReadOnlySpan<byte> routingKey) => NarrowFrom is null || routingKey.SequenceCompareTo(NarrowFrom) < 0;
+    public bool IsWideAt(ReadOnlySpan<byte> routingKey) =>
+        NarrowFrom is null || routingKey.SequenceCompareTo(NarrowFrom) < 0;
 
     /// <summary>The row when its build, or after that its widening, has come to a routing key; null for the end.</summary>
-    public ProgressRow Reaching(byte[]? routingKey) => Built is null ? this with { NarrowFrom = routingKey } : this with { Built = routingKey };
+    public ProgressRow Reaching(byte[]? routingKey) =>
+        Built is null ? this with { NarrowFrom = routingKey } : this with { Built = routingKey };
 
     /// <summary>What the row says of the entries at a timestamp at which it is current.</summary>
     public IndexProgress At(Timestamp seen) =>

@@ -271,7 +271,8 @@ internal sealed class KeyValueStore(
                 snapshot.FindActive(keyspace) is not { } map ? new(ScanResult.Failed(KeyRoute.NoKeyspace(keyspace)))
                 : (KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
-                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo ? ScanRestoredAsync(map, query, page => ReadAsync(snapshot, map, page))
+                : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
+                    ? ScanRestoredAsync(map, query, page => ReadAsync(snapshot, map, page))
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
                     ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
                 : ReadAsync(snapshot, map, query),
@@ -281,9 +282,13 @@ internal sealed class KeyValueStore(
         );
 
         ValueTask<ScanResult> ReadAsync(CatalogSnapshot view, KeyspaceMap map, ScanQuery page) =>
-            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime, SiftsHere = values is { IsAfter040: true } or { Order: not null } && !view.AllNodesKnow(NodeRow.FormatOf050) }.RunAsync(
-                cancellationToken
-            );
+            new ScanPlan(map, page, consistency, context, routing)
+            {
+                Values = values,
+                PageTime = pageTime,
+                SiftsHere =
+                    values is { IsAfter040: true } or { Order: not null } && !view.AllNodesKnow(NodeRow.FormatOf050),
+            }.RunAsync(cancellationToken);
     }
 
     /// <summary>

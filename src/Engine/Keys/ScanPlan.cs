@@ -190,7 +190,10 @@ internal sealed class ScanPlan
                 _end = next;
             else
                 _start = next;
-            if (!IsExhausted && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures) || digest is { IsFull: true }))
+            if (
+                !IsExhausted
+                && (items.Count >= _query.Limit || bytes <= 0 || IsSpent(figures) || digest is { IsFull: true })
+            )
                 return Result(next);
         }
 
@@ -206,7 +209,7 @@ internal sealed class ScanPlan
                     ServedBy = last?.ServedBy,
                     Staleness = staleness,
                     Figures = figures,
-Digest = digest?.ToRows(),
+                    Digest = digest?.ToRows(),
                 },
                 true
             );
@@ -215,7 +218,16 @@ Digest = digest?.ToRows(),
     private async ValueTask<ScanResult> SiftAsync(RangeDescriptor range, RangeScan scan, Timestamp present)
     {
         var all = new ValueFilter(scan.Values!.Suffix, Where: null, CountOnly: false, scan.Values.MaxKeys);
-        var page = await _ranges.ScanAsync(range, scan with { Values = all, KeysOnly = false, Limit = RowsSiftedAtOnce }, present);
+        var page = await _ranges.ScanAsync(
+            range,
+            scan with
+            {
+                Values = all,
+                KeysOnly = false,
+                Limit = RowsSiftedAtOnce,
+            },
+            present
+        );
         return new RowSieve(scan.Values).Sift(page, scan, _map.Keyspace.Partitioning);
     }
 

@@ -28,8 +28,11 @@ internal static class IndexRows
 
     /// <summary>The prefix of a rule that has only some of the keys with a prefix; null if there is none.</summary>
     public static string? FindInnerRule(KeyspaceDescriptor keyspace, byte[] prefix) =>
-        (keyspace.Regions?.Rules ?? []).Select(rule => rule.Prefix)
-            .FirstOrDefault(rule => Encoding.UTF8.GetBytes(rule) is var bytes && bytes.Length > prefix.Length && bytes.StartsWith(prefix));
+        (keyspace.Regions?.Rules ?? [])
+            .Select(rule => rule.Prefix)
+            .FirstOrDefault(rule =>
+                Encoding.UTF8.GetBytes(rule) is var bytes && bytes.Length > prefix.Length && bytes.StartsWith(prefix)
+            );
 
     /// <summary>The row of a keyspace with other indexes.</summary>
     public static MetaChange With(KeyspaceMap map, IEnumerable<IndexDefinition> indexes)

@@ -24,8 +24,11 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
             Comparison comparison => OfComparison(comparison),
             Junction { IsAnd: true } all => OfAll(IsOf040 ? all.Required : all.Parts),
             Junction { Parts: [_, ..] parts }
-                when !IsOf040 && Array.ConvertAll(parts, Of) is var found && Array.TrueForAll(found, each => each is not null) =>
-                EntryInterval.Unite(found.SelectMany(each => each!)),
+                when !IsOf040
+                    && Array.ConvertAll(parts, Of) is var found
+                    && Array.TrueForAll(found, each => each is not null) => EntryInterval.Unite(
+                found.SelectMany(each => each!)
+            ),
             _ => null,
         };
 
@@ -58,7 +61,10 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
     {
         if (!comparison.Field.ReadsLike(stored))
             return null;
-        var (tests, gaps) = (comparison.Tests.Where(Narrows).ToList(), DifferingGaps(stored, comparison.Field).ToList());
+        var (tests, gaps) = (
+            comparison.Tests.Where(Narrows).ToList(),
+            DifferingGaps(stored, comparison.Field).ToList()
+        );
         if (tests is [] || (IsOf040 && gaps is not []))
             return null;
         var present = tests

@@ -33,7 +33,12 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
             var view = await requests.RefreshAsync(cancellationToken);
             var map = QueryStore.RequireKeyspace(view, keyspace);
             if (!view.AllNodesKnow(NodeRow.FormatOf050))
-                index = index with { Fields = IndexLayout.Format(QueryParser.ReadFields(index.Fields).Select(each => each.WithOneDefault())) };
+                index = index with
+                {
+                    Fields = IndexLayout.Format(
+                        QueryParser.ReadFields(index.Fields).Select(each => each.WithOneDefault())
+                    ),
+                };
             stored = map.Indexes.FirstOrDefault(each => each.Definition.Name == index.Name);
             if (
                 stored is null
@@ -54,7 +59,8 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
         return index;
     }
 
-    public bool Repeats(IndexDefinition requested, IndexDefinition existing) => new IndexLayout(existing).IsSameAs(new(requested));
+    public bool Repeats(IndexDefinition requested, IndexDefinition existing) =>
+        new IndexLayout(existing).IsSameAs(new(requested));
 
     public async Task<IndexStatus[]> ListAsync(
         string keyspace,

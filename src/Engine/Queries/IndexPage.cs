@@ -114,9 +114,18 @@ internal sealed class IndexPage(
     {
         var (start, end) = lane.Entries;
         var scan = new ScanQuery(start, end, pair.EntriesAt, limit, _isReverse, KeysOnly: true, ResumeKey: null);
-        var page = await context.Keys.ScanAsync(plan.Index.Entries, scan, query.Nearest, budget.Left, cancellationToken);
+        var page = await context.Keys.ScanAsync(
+            plan.Index.Entries,
+            scan,
+            query.Nearest,
+            budget.Left,
+            cancellationToken
+        );
         return new(
-            [.. page.OrThrow().Items.Select(item => new Entry(lane.PositionOf(item.Key.Span), plan.Index.Layout.KeyOf(item.Key)))],
+            [
+                .. page.OrThrow()
+                    .Items.Select(item => new Entry(lane.PositionOf(item.Key.Span), plan.Index.Layout.KeyOf(item.Key))),
+            ],
             page.ResumeKey is { } resume ? lane.PositionOf(resume) : null
         );
     }
@@ -155,7 +164,14 @@ internal sealed class IndexPage(
             if (row == rows.Length)
             {
                 var keys = entries.Skip(next).Where(IsAsked).Select(each => each.Key);
-                rows = await context.Lookups.ReadSomeAsync(_request.Keyspace, keys, at, query.Nearest, budget.Left, cancellationToken);
+                rows = await context.Lookups.ReadSomeAsync(
+                    _request.Keyspace,
+                    keys,
+                    at,
+                    query.Nearest,
+                    budget.Left,
+                    cancellationToken
+                );
                 row = 0;
             }
 

@@ -25,7 +25,10 @@ internal sealed class IndexPlan
     {
         (Index, _stored) = (index, stored);
         var (fields, equal) = (stored.Fields, 0);
-        List<byte[]> heads = [[IndexLayout.EntryMark]];
+        List<byte[]> heads =
+        [
+            [IndexLayout.EntryMark],
+        ];
         for (; equal < fields.Length && Narrow(isOfValues: true) is { } values; equal++)
             heads = [.. heads.SelectMany(head => values.Select(byte[] (value) => [.. head, .. value.Start]))];
 
@@ -36,7 +39,12 @@ internal sealed class IndexPlan
         var bounds = isExact || hasStar ? null : Narrow(isOfValues: false);
         Intervals = bounds is null
             ? heads.ConvertAll(head => EntryInterval.Of(isExact ? [.. head, .. query.Request.Prefix] : head))
-            : [.. heads.SelectMany(head => bounds.Select(each => new EntryInterval([.. head, .. each.Start], [.. head, .. each.End])))];
+            :
+            [
+                .. heads.SelectMany(head =>
+                    bounds.Select(each => new EntryInterval([.. head, .. each.Start], [.. head, .. each.End]))
+                ),
+            ];
         Narrowing = (2 * equal) + (bounds is null ? 0 : 1);
         PassesOtherKeys = !isExact && query.Request.Prefix.Length > index.Definition.Prefix.Length;
         Stages = HasOrder(query.Order, equal) ? Merge(query.Order, heads) : null;
@@ -65,11 +73,19 @@ internal sealed class IndexPlan
     public bool NeedsWideIndex => _stored.NeedsWideIndex;
 
     /// <summary>Whether a narrow index can lack all its matches, because their lists have objects around them.</summary>
-    public bool MissesWrappedLists => Array.Exists(_stored.Fields, each => each.FollowsRefs && each.Path.Text.Replace("$values[", "", StringComparison.Ordinal).Contains('[', StringComparison.Ordinal));
+    public bool MissesWrappedLists =>
+        Array.Exists(_stored.Fields, each =>
+            each.FollowsRefs
+            && each.Path.Text.Replace("$values[", "", StringComparison.Ordinal).Contains('[', StringComparison.Ordinal)
+        );
 
     /// <summary>The lanes by ascending positions. Those whose positions overlap come together.</summary>
     public IEnumerable<List<EntryLane>> Lanes =>
-        Stages ?? Intervals.Select(each => new EntryLane(each, StoredHead: [], Head: [])).Chunk(MaxMergedLanes).Select(some => some.ToList());
+        Stages
+        ?? Intervals
+            .Select(each => new EntryLane(each, StoredHead: [], Head: []))
+            .Chunk(MaxMergedLanes)
+            .Select(some => some.ToList());
 
     private List<List<EntryLane>>? Stages { get; }
 
@@ -94,15 +110,26 @@ internal sealed class IndexPlan
     {
         var document = new Document(value, _stored.Fields[0].FollowsRefs);
         if (_order is not null)
-            return !isWide && Index.Layout.EntriesOf(key, value, isWide) is [var narrow] && !narrow.SequenceEqual(_stored.EntriesOf(key, document)[0])
-                ? [.. _head, .. narrow.AsSpan(IndexLayout.LengthOf(narrow, _stored.Fields.Length - _order.Fields.Length))]
+            return
+                !isWide
+                && Index.Layout.EntriesOf(key, value, isWide) is [var narrow]
+                && !narrow.SequenceEqual(_stored.EntriesOf(key, document)[0])
+                ?
+                [
+                    .. _head,
+                    .. narrow.AsSpan(IndexLayout.LengthOf(narrow, _stored.Fields.Length - _order.Fields.Length)),
+                ]
                 : _order.EntryOf(_head, key, document);
 
         // The entry of a long array can stand for elements of any dialect, so all stored entries count.
-        var entries = NeedsWideIndex && (!isWide || _stored.Fields[0].Path.HasStar) ? Index.Layout.EntriesOf(key, value, isWide) : _stored.EntriesOf(key, document);
+        var entries =
+            NeedsWideIndex && (!isWide || _stored.Fields[0].Path.HasStar)
+                ? Index.Layout.EntriesOf(key, value, isWide)
+                : _stored.EntriesOf(key, document);
         return entries is [var only] ? only
             : EntryInterval.Intersect([.. entries.Select(entry => new EntryInterval(entry, [.. entry, 0]))], Intervals)
-                is [var first, ..] ? first.Start
+                is [var first, ..]
+                ? first.Start
             : [];
     }
 
@@ -117,7 +144,10 @@ internal sealed class IndexPlan
             fits =
                 order[i].Field.ReadsLike(stored)
                 && order[i].IsDescending == order[0].IsDescending
-                && ((i == 0 && _stored.Dialect != Dialect.Of040) || !FieldBounds.DifferingGaps(stored, order[i].Field).Any());
+                && (
+                    (i == 0 && _stored.Dialect != Dialect.Of040)
+                    || !FieldBounds.DifferingGaps(stored, order[i].Field).Any()
+                );
         }
 
         return fits;

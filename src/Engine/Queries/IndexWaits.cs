@@ -58,9 +58,17 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
     /// Whether an index of 0.4.0 has too many keys for scans to take its place until it is wide. Its queries then go on
     /// missing the values that they missed in that release.
     /// </summary>
-    public async Task<bool> MustServeNarrowAsync(CatalogIndex index, ReadConsistency nearest, TimeBudget budget, CancellationToken cancellationToken)
+    public async Task<bool> MustServeNarrowAsync(
+        CatalogIndex index,
+        ReadConsistency nearest,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
-        var (most, exceeded) = (context.MayWiden ? QueryLimits.MaxExaminedKeys : MaxKeysBesideOldNodes, _exceeded.GetValue(index, _ => new()));
+        var (most, exceeded) = (
+            context.MayWiden ? QueryLimits.MaxExaminedKeys : MaxKeysBesideOldNodes,
+            _exceeded.GetValue(index, _ => new())
+        );
         if (exceeded.Value >= most)
             return true;
         var none = new ValueFilter(Suffix: [], """{"or":[]}"""u8.ToArray(), CountOnly: true, most + 1);

@@ -44,14 +44,20 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
         ParsedQuery? Read(Dialect dialect)
         {
             var parser = new QueryParser(dialect);
-            var query = new ParsedQuery(request, parser.ReadCondition(request.Where), parser.ReadOrder(request.OrderBy), dialect == Dialect.Of040);
+            var query = new ParsedQuery(
+                request,
+                parser.ReadCondition(request.Where),
+                parser.ReadOrder(request.OrderBy),
+                dialect == Dialect.Of040
+            );
             _ = parser.ReadGroupBy(request.GroupBy);
             _ = parser.ReadSum(request.Sum);
             return query.IsOf040 && parser.HasNews ? null : query;
         }
     }
 
-    public bool Reads(Field field) => Array.Exists(Where.Fields, field.ReadsLike) || (Order is [var first, ..] && field.ReadsLike(first.Field));
+    public bool Reads(Field field) =>
+        Array.Exists(Where.Fields, field.ReadsLike) || (Order is [var first, ..] && field.ReadsLike(first.Field));
 
     /// <summary>The refusal of an order with too many keys. It ends with a definition that fits, if one can.</summary>
     public Failure NeedsIndex(KeyspaceDescriptor keyspace) =>
@@ -70,13 +76,15 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             return $"An index orders by up to {QueryLimits.MaxIndexFields} fields in one direction. "
                 + "Order so, or add a condition that an index narrows.";
         var fields = Order.Select(each => each.Field).ToList();
-        foreach (var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind is TestKind.Eq or TestKind.In)))
+        foreach (
+            var each in Where.Required.Where(each => each.Tests.Any(test => test.Kind is TestKind.Eq or TestKind.In))
+        )
         {
             if (
                 fields.Count < QueryLimits.MaxIndexFields
                 && !each.Field.Path.HasStar
                 && !fields.Exists(each.Field.ReadsLike)
-&& each.Field.Path.Dialect == Order[0].Field.Path.Dialect
+                && each.Field.Path.Dialect == Order[0].Field.Path.Dialect
             )
                 fields.Insert(fields.Count - Order.Length, each.Field);
         }
@@ -85,7 +93,7 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
             ? Member("prefix", Request.Prefix)
             : Member("prefix64", Base64Url.EncodeToUtf8(Request.Prefix));
         return $"Create a new one with PUT /v1/keyspaces/{Request.Keyspace}/indexes/NAME and "
-                + $"{{{prefix}{Member("suffix", Request.Suffix)}\"fields\":{IndexLayout.Format(fields)}}}";
+            + $"{{{prefix}{Member("suffix", Request.Suffix)}\"fields\":{IndexLayout.Format(fields)}}}";
 
         static string Member(string name, byte[] text) =>
             text is [] ? "" : $"\"{name}\":\"{JsonEncodedText.Encode(text)}\",";

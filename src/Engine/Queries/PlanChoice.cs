@@ -7,7 +7,12 @@ using GrainDb.Interfaces.Queries;
 namespace GrainDb.Engine.Queries;
 
 /// <summary>Finds the shortest of several ways to a query's matches, by scanning the beginning of each.</summary>
-internal sealed class PlanChoice(QueryRequest request, IndexContext context, TimeBudget budget, CancellationToken cancellationToken)
+internal sealed class PlanChoice(
+    QueryRequest request,
+    IndexContext context,
+    TimeBudget budget,
+    CancellationToken cancellationToken
+)
 {
     /// <summary>The other intervals of a plan count as their average.</summary>
     private const int SampledIntervals = 8;
@@ -18,7 +23,9 @@ internal sealed class PlanChoice(QueryRequest request, IndexContext context, Tim
     /// <summary>The plans that are no longer than a scan of the keys, the shortest first.</summary>
     public async ValueTask<List<IndexPlan>> RankAsync(List<IndexPlan> plans, KeyspacePartitioning partitioning)
     {
-        var mayScan = partitioning != KeyspacePartitioning.Hash && plans.Exists(plan => plan.PassesOtherKeys || plan.Intervals.Count > Rounds[0]);
+        var mayScan =
+            partitioning != KeyspacePartitioning.Hash
+            && plans.Exists(plan => plan.PassesOtherKeys || plan.Intervals.Count > Rounds[0]);
         if (plans.Count < 2 && !mayScan)
             return plans;
         foreach (var limit in Rounds)
@@ -32,7 +39,11 @@ internal sealed class PlanChoice(QueryRequest request, IndexContext context, Tim
             if (lengths.Min() < limit)
                 return
                 [
-                    .. plans.Zip(lengths).Where(each => each.Second <= lengths[^1]).OrderBy(each => each.Second).Select(each => each.First),
+                    .. plans
+                        .Zip(lengths)
+                        .Where(each => each.Second <= lengths[^1])
+                        .OrderBy(each => each.Second)
+                        .Select(each => each.First),
                 ];
         }
 
@@ -51,7 +62,10 @@ internal sealed class PlanChoice(QueryRequest request, IndexContext context, Tim
         }
 
         // Among the first intervals can be only empty ones, and the others cost a scan each.
-        return Math.Min(limit, Math.Max(plan.Intervals.Count - sampled, count * plan.Intervals.Count / Math.Max(1, sampled)));
+        return Math.Min(
+            limit,
+            Math.Max(plan.Intervals.Count - sampled, count * plan.Intervals.Count / Math.Max(1, sampled))
+        );
     }
 
     /// <summary>What cannot be read counts as long.</summary>

@@ -11,7 +11,12 @@ namespace GrainDb.Engine.Queries;
 /// The way of one page: by the best index that fits and catches up in time, and else by a scan with a filter. Later
 /// pages take the way of the first.
 /// </summary>
-internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBudget budget, CancellationToken cancellationToken)
+internal sealed class QueryPage(
+    ParsedQuery query,
+    IndexContext context,
+    TimeBudget budget,
+    CancellationToken cancellationToken
+)
 {
     private readonly QueryRequest _request = query.Request;
 
@@ -26,13 +31,23 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
 
         // A node of 0.4.0 can continue an order only by an index that has it.
         if (!query.IsOf040 || plans is not [{ IsOrdered: true }, ..])
-            plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(plans, map.Keyspace.Partitioning);
+            plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
+                plans,
+                map.Keyspace.Partitioning
+            );
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
             if (pair.Failure is { } failure)
                 Refusal ??= failure;
-            else if (plan.NeedsWideIndex && !pair.IsWide && (plan.MissesWrappedLists || !await waits.MustServeNarrowAsync(plan.Index, query.Nearest, half, cancellationToken)))
+            else if (
+                plan.NeedsWideIndex
+                && !pair.IsWide
+                && (
+                    plan.MissesWrappedLists
+                    || !await waits.MustServeNarrowAsync(plan.Index, query.Nearest, half, cancellationToken)
+                )
+            )
                 Refusal ??= plan.Index.NotReady("it gets further entries when all nodes have release 0.5.0");
             else if (await TryIndexAsync(plan, pair) is { } page)
                 return page;
@@ -52,7 +67,10 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
             || from.IsSorted != Sorts(plan)
         )
             throw new GrainDbException(QueryStore.IndexGone);
-        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt) with { IsWide = !from.IsNarrow };
+        var pair = new ProgressRow(from.ReadTimestamp, Timestamp.Zero, Built: null).At(from.EntriesAt) with
+        {
+            IsWide = !from.IsNarrow,
+        };
         try
         {
             return (await ByIndexAsync(plan, pair, budget))!;
@@ -83,13 +101,28 @@ internal sealed class QueryPage(ParsedQuery query, IndexContext context, TimeBud
 
     private async Task<QueryResult?> ByIndexAsync(IndexPlan plan, IndexProgress pair, TimeBudget time)
     {
-        var page = Sorts(plan) ? await new SortedPage(query, context, time, cancellationToken).ReadAsync(ReadAsync, isBounded: _request.From is null) : await ReadAsync(_request.From);
+        var page = Sorts(plan)
+            ? await new SortedPage(query, context, time, cancellationToken).ReadAsync(
+                ReadAsync,
+                isBounded: _request.From is null
+            )
+            : await ReadAsync(_request.From);
         return page?.Next is { } next
-            ? page with { Next = next with { Index = plan.Index.Id, EntriesAt = pair.EntriesAt, IsNarrow = plan.NeedsWideIndex && !pair.IsWide } }
+            ? page with
+            {
+                Next = next with
+                {
+                    Index = plan.Index.Id,
+                    EntriesAt = pair.EntriesAt,
+                    IsNarrow = plan.NeedsWideIndex && !pair.IsWide,
+                },
+            }
             : page;
 
         Task<QueryResult> ReadAsync(QueryPosition? from) =>
-            new IndexPage(query, plan, pair, context, new(context.Time, time.Left), cancellationToken).ReadAsync(from?.ResumeKey);
+            new IndexPage(query, plan, pair, context, new(context.Time, time.Left), cancellationToken).ReadAsync(
+                from?.ResumeKey
+            );
     }
 
     private async Task<QueryResult?> ByScanAsync(bool isBounded) =>

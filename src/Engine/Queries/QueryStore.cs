@@ -50,9 +50,15 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
     )
     {
         var budget = new TimeBudget(context.Time, timeout);
-        var view = context.Catalog.Current is { } known && Knows(known, request) ? known : await RefreshAsync(budget, cancellationToken);
+        var view =
+            context.Catalog.Current is { } known && Knows(known, request)
+                ? known
+                : await RefreshAsync(budget, cancellationToken);
         var query = ParsedQuery.Of(request, hasOldNodes: !view.AllNodesKnow(NodeRow.FormatOf050));
-        var (map, page) = (RequireKeyspace(view, request.Keyspace), new QueryPage(query, context, budget, cancellationToken));
+        var (map, page) = (
+            RequireKeyspace(view, request.Keyspace),
+            new QueryPage(query, context, budget, cancellationToken)
+        );
         var result = request.From is { } from ? await page.ContinueAsync(map, from) : await page.BeginAsync(map, waits);
         if (result is null)
         {
@@ -70,7 +76,10 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
         return result with
         {
             Next = result.Next is { } next ? next with { IsOf040 = query.IsOf040 } : null,
-            Groups = Array.ConvertAll(result.Page.Digest ?? [], row => new QueryGroup(SortKey.ToJson(row.SortKey), row.Totals)),
+            Groups = Array.ConvertAll(result.Page.Digest ?? [], row => new QueryGroup(
+                SortKey.ToJson(row.SortKey),
+                row.Totals
+            )),
         };
     }
 

@@ -11,7 +11,12 @@ namespace GrainDb.Engine.Queries;
 /// One page of an order that no index has. It passes all matches, keeps the best positions from the cursor on, and
 /// then reads their rows.
 /// </summary>
-internal sealed class SortedPage(ParsedQuery query, IndexContext context, TimeBudget budget, CancellationToken cancellationToken)
+internal sealed class SortedPage(
+    ParsedQuery query,
+    IndexContext context,
+    TimeBudget budget,
+    CancellationToken cancellationToken
+)
 {
     private readonly QueryRequest _request = query.Request;
 
@@ -43,7 +48,12 @@ internal sealed class SortedPage(ParsedQuery query, IndexContext context, TimeBu
         var (positions, at) = (best.ToRows(), first.Page.ReadTimestamp);
         var items = await ReadRowsAsync([.. positions.Take(_request.Limit)], at);
         return new(
-            first.Page with { Items = items, Digest = null, Figures = figures with { Matched = items.Count } },
+            first.Page with
+            {
+                Items = items,
+                Digest = null,
+                Figures = figures with { Matched = items.Count },
+            },
             items.Count == positions.Length
                 ? null
                 : new(at, positions[items.Count].SortKey, Guid.Empty, Timestamp.Zero) { IsSorted = true },
@@ -56,8 +66,19 @@ internal sealed class SortedPage(ParsedQuery query, IndexContext context, TimeBu
         var items = new List<ScanItem>();
         for (var bytes = 0; items.Count < positions.Length; )
         {
-            var keys = positions.Skip(items.Count).Select(ReadOnlyMemory<byte> (each) => each.SortKey.AsMemory(^each.KeyLength));
-            foreach (var found in await context.Lookups.ReadSomeAsync(_request.Keyspace, keys, at, query.Nearest, budget.Left, cancellationToken))
+            var keys = positions
+                .Skip(items.Count)
+                .Select(ReadOnlyMemory<byte> (each) => each.SortKey.AsMemory(^each.KeyLength));
+            foreach (
+                var found in await context.Lookups.ReadSomeAsync(
+                    _request.Keyspace,
+                    keys,
+                    at,
+                    query.Nearest,
+                    budget.Left,
+                    cancellationToken
+                )
+            )
             {
                 var row = found ?? throw new GrainDbException(QueryStore.KeyspaceGone);
                 items.Add(_request.KeysOnly ? RowSieve.WithoutValue(row) : row);

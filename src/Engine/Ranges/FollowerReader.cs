@@ -120,7 +120,7 @@ public sealed class FollowerReader(
                     Items = page.Items,
                     ResumeKey = page.ResumeKey,
                     Figures = page.Figures,
-Digest = page.ToDigest(),
+                    Digest = page.ToDigest(),
                     ReadTimestamp = at,
                     ServedBy = _servedBy,
                     Staleness = staleness,

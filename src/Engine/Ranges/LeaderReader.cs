@@ -169,7 +169,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 Items = page.Items,
                 ResumeKey = page.ResumeKey,
                 Figures = page.Figures,
-Digest = page.ToDigest(),
+                Digest = page.ToDigest(),
                 ReadTimestamp = at,
                 ServedBy = _servedBy,
                 Clock = clock,

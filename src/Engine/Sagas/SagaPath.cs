@@ -27,7 +27,8 @@ internal sealed class SagaPath
     /// <summary>Of a path with quoted names: how releases up to 0.4.0 read it. That reading comes first.</summary>
     private readonly SagaPath? _unquoted;
 
-    private SagaPath(string text, Segment[] segments, SagaPath? unquoted) => (_text, _segments, _unquoted) = (text, segments, unquoted);
+    private SagaPath(string text, Segment[] segments, SagaPath? unquoted) =>
+        (_text, _segments, _unquoted) = (text, segments, unquoted);
 
     public bool HasQuotes => _unquoted is not null;
 
@@ -38,7 +39,11 @@ internal sealed class SagaPath
     {
         if (!text.StartsWith(Prefix, StringComparison.Ordinal))
             return null;
-        var plain = new SagaPath(text, Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse), unquoted: null);
+        var plain = new SagaPath(
+            text,
+            Array.ConvertAll(text[Prefix.Length..].Split('.'), Segment.Parse),
+            unquoted: null
+        );
         return text.Contains("[\"", StringComparison.Ordinal) && ReadSteps(text) is { } steps
             ? new(text, [.. Segment.Of(steps)], plain)
             : plain;
@@ -86,7 +91,8 @@ internal sealed class SagaPath
     public JsonElement Resolve(SagaState saga) =>
         Root switch
         {
-            _ when _unquoted?.Resolve(saga) is { } earlier && (earlier.ValueKind != JsonValueKind.Undefined || !saga.HasExtendedPaths) => earlier,
+            _ when _unquoted?.Resolve(saga) is { } earlier
+                    && (earlier.ValueKind != JsonValueKind.Undefined || !saga.HasExtendedPaths) => earlier,
             { Text: "id" } => Below(JsonSerializer.SerializeToElement(saga.Id, SagaJson.Options), 0, saga),
             { Name: "input" } => Below(saga.Input, 0, saga),
             { Text: Steps } => BelowSource(saga.OutputOf, saga),

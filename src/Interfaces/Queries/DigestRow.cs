@@ -19,11 +19,19 @@ public sealed record DigestRow([property: Id(0)] byte[] SortKey)
 /// <param name="Sum">The sum of their numbers.</param>
 /// <param name="Skipped">The rows without a number that a decimal can hold.</param>
 [GenerateSerializer, Immutable, Alias("graindb.totals")]
-public readonly record struct Totals([property: Id(0)] int Count, [property: Id(1)] decimal Sum, [property: Id(2)] int Skipped);
+public readonly record struct Totals(
+    [property: Id(0)] int Count,
+    [property: Id(1)] decimal Sum,
+    [property: Id(2)] int Skipped
+);
 
 /// <summary>The part of an order that a page wants.</summary>
 /// <param name="Fields">A valid order as JSON.</param>
 /// <param name="From">Its first position; null for the beginning.</param>
 /// <param name="Count">The number of positions.</param>
 [GenerateSerializer, Immutable, Alias("graindb.order-window")]
-public sealed record OrderWindow([property: Id(0)] byte[] Fields, [property: Id(1)] byte[]? From, [property: Id(2)] int Count);
+public sealed record OrderWindow(
+    [property: Id(0)] byte[] Fields,
+    [property: Id(1)] byte[]? From,
+    [property: Id(2)] int Count
+);

@@ -46,5 +46,8 @@ public readonly record struct QueryFigures(
     public int PassedOver { get; init; }
 
     internal QueryFigures Plus(QueryFigures other) =>
-        new(Keys + other.Keys, Examined + other.Examined, Matched + other.Matched) { PassedOver = PassedOver + other.PassedOver };
+        new(Keys + other.Keys, Examined + other.Examined, Matched + other.Matched)
+        {
+            PassedOver = PassedOver + other.PassedOver,
+        };
 }

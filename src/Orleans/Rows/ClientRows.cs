@@ -127,7 +127,14 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
                     cancellationToken
                 )
         );
-        return new(page.Items, page.ReadTimestamp) { Cursor = page.Cursor, Count = page.Count, Index = page.Index, Examined = page.Examined, Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))] };
+        return new(page.Items, page.ReadTimestamp)
+        {
+            Cursor = page.Cursor,
+            Count = page.Count,
+            Index = page.Index,
+            Examined = page.Examined,
+            Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))],
+        };
     }
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>

@@ -11,7 +11,8 @@ internal sealed record DeclaredState(string Name, string Storage, Type Type, boo
     private const string TransactionalAttribute = "TransactionalStateAttribute",
         TransactionalRecord = "TransactionalStateRecord";
 
-    public string StoredType => IsTransactional ? $"{TransactionalRecord}<{ValueJson.NameOf(Type)}>" : ValueJson.NameOf(Type);
+    public string StoredType =>
+        IsTransactional ? $"{TransactionalRecord}<{ValueJson.NameOf(Type)}>" : ValueJson.NameOf(Type);
 
     public static IEnumerable<DeclaredState> AllOf(Type grain)
     {
@@ -27,7 +28,12 @@ internal sealed record DeclaredState(string Name, string Storage, Type Type, boo
                     (isTransactional || attribute is PersistentStateAttribute)
                     && parameter.ParameterType.GenericTypeArguments is [var type]
                 )
-                    yield return new(TextOf(attribute, "StateName") ?? parameter.Name!, StorageOf(TextOf(attribute, "StorageName")), type, isTransactional);
+                    yield return new(
+                        TextOf(attribute, "StateName") ?? parameter.Name!,
+                        StorageOf(TextOf(attribute, "StorageName")),
+                        type,
+                        isTransactional
+                    );
             }
         }
 

@@ -23,16 +23,19 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
 
     public override bool HasParts => Contract is JsonContainerContract;
 
-    public override string[] IdParts => field ??= Converter switch
-    {
-        GrainIdConverter => [".Key", ".Type"],
-        GrainReferenceJsonConverter => [".Id.Key", ".Id.Type"],
-        _ => [],
-    };
+    public override string[] IdParts =>
+        field ??= Converter switch
+        {
+            GrainIdConverter => [".Key", ".Type"],
+            GrainReferenceJsonConverter => [".Id.Key", ".Id.Type"],
+            _ => [],
+        };
 
     public override IEnumerable<(string Name, Type Type)> Arguments =>
         Contract is JsonObjectContract contract
-            ? contract.Properties.Where(each => IsArgument(contract, each)).Select(each => (each.PropertyName!, each.PropertyType!))
+            ? contract
+                .Properties.Where(each => IsArgument(contract, each))
+                .Select(each => (each.PropertyName!, each.PropertyType!))
             : [];
 
     /// <summary>A serializer remembers the objects that it has written, so each use gets its own.</summary>
@@ -46,20 +49,26 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
         }
     }
 
-    private JsonConverter? Converter => place?.Converter ?? Serializer.Converters.FirstOrDefault(converter => converter.CanConvert(Plain));
+    private JsonConverter? Converter =>
+        place?.Converter ?? Serializer.Converters.FirstOrDefault(converter => converter.CanConvert(Plain));
 
     /// <summary>Null if a converter decides the form.</summary>
     private JsonContract? Contract =>
-        Converter is null
-        && Serializer.ContractResolver.ResolveContract(Plain) is { Converter: null } contract
+        Converter is null && Serializer.ContractResolver.ResolveContract(Plain) is { Converter: null } contract
             ? contract
             : null;
 
     public override StoredItems? FindItems() =>
         _items ??= Contract switch
         {
-            JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } element } list => new(ShapeOfItems(element, list), Keys: null),
-            JsonDictionaryContract { DictionaryKeyType: { } key, DictionaryValueType: { } value } pairs => new(ShapeOfItems(value, pairs), key),
+            JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } element } list => new(
+                ShapeOfItems(element, list),
+                Keys: null
+            ),
+            JsonDictionaryContract { DictionaryKeyType: { } key, DictionaryValueType: { } value } pairs => new(
+                ShapeOfItems(value, pairs),
+                key
+            ),
             _ => null,
         };
 
@@ -85,7 +94,8 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
             return reader.Read() ? converter.ReadJson(reader, Declared, existingValue: null, serializer) : null;
 
         // The serializer reports a missing required member after it has created the object.
-        serializer.Error += (_, error) => error.ErrorContext.Handled = error.CurrentObject is not null && reader.TokenType == JsonToken.EndObject;
+        serializer.Error += (_, error) =>
+            error.ErrorContext.Handled = error.CurrentObject is not null && reader.TokenType == JsonToken.EndObject;
         return serializer.Deserialize(reader, Declared);
     }
 
@@ -94,7 +104,12 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
     protected override NamedMember? Describe(MemberInfo member)
     {
         if (Converter is GrainIdConverter && member is PropertyInfo { Name: "Key" or "Type" } part)
-            return new(part.Name, new PartShape(part.PropertyType, value => value.ToString()), Get: null, LeftOut: null);
+            return new(
+                part.Name,
+                new PartShape(part.PropertyType, value => value.ToString()),
+                Get: null,
+                LeftOut: null
+            );
         if (
             Contract is not JsonObjectContract contract
             || contract.Properties.FirstOrDefault(each => each.UnderlyingName == member.Name)
@@ -104,7 +119,8 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
 
         // Without a setter, a read fills the object that the getter returns. That lasts only if the owner keeps it.
         Func<object, object?> get = found.ValueProvider!.GetValue;
-        var read = found.Writable || IsArgument(contract, found) ? get
+        var read =
+            found.Writable || IsArgument(contract, found) ? get
             : declared.IsValueType || declared == typeof(string) ? null
             : owner => get(owner) is var kept && ReferenceEquals(kept, get(owner)) ? kept : null;
         var isRequired = found.Required is Required.Always or Required.AllowNull;
@@ -115,11 +131,15 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
             isRequired ? null : Expressions.DefaultOf(declared)
         )
         {
-            HasTwin = contract.Properties.Any(each => each != found && !each.Ignored && name.Equals(each.PropertyName, StringComparison.OrdinalIgnoreCase)),
+            HasTwin = contract.Properties.Any(each =>
+                each != found && !each.Ignored && name.Equals(each.PropertyName, StringComparison.OrdinalIgnoreCase)
+            ),
         };
     }
 
-    private static bool IsArgument(JsonObjectContract contract, JsonProperty member) => contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null;
+    private static bool IsArgument(JsonObjectContract contract, JsonProperty member) =>
+        contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null;
 
-    private NewtonsoftShape ShapeOfItems(Type item, JsonContainerContract collection) => new(item, settings, new() { Converter = place?.ItemConverter ?? collection.ItemConverter });
+    private NewtonsoftShape ShapeOfItems(Type item, JsonContainerContract collection) =>
+        new(item, settings, new() { Converter = place?.ItemConverter ?? collection.ItemConverter });
 }

@@ -11,7 +11,11 @@ using Orleans.Serialization.Serializers;
 
 namespace GrainDb.Providers.Storage;
 
-internal sealed class StateQueries(StateFormat states, IServiceProvider services, string storage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME) : IGrainStateQueries
+internal sealed class StateQueries(
+    StateFormat states,
+    IServiceProvider services,
+    string storage = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+) : IGrainStateQueries
 {
     private readonly ConcurrentDictionary<Type, ValueShape?> _shapes = new();
     private readonly ConcurrentDictionary<GrainType, DeclaredState[]> _declared = new();
@@ -20,16 +24,13 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
         where TGrain : IAddressable
     {
         var type = GrainTypeOf<TGrain>();
-        return new(
-            new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), async (text, cancellationToken) =>
+        return new(new(KeysOf<TState>(type, stateName), ShapeOf<TState>(), async (text, cancellationToken) =>
             {
                 var page = await ReadAsync<TState>(type, text, cancellationToken);
                 if (text.Cursor is null && page is { Items: [], Examined: 0, Index: null })
                     await RefuseMisspeltAsync<TState>(type, stateName, cancellationToken);
                 return page;
-            }
-            )
-        );
+            }));
     }
 
     public Task CreateIndexAsync<TGrain, TState>(
@@ -52,7 +53,9 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
             catch (GrainDbStorageException refusal) when (refusal.Code == "index_exists")
             {
                 // Release 0.4.0 took a grain's id as a whole. That narrows nothing, but must not stop a start.
-                var earlier = keys.ToIndex(fields.Select(each => StoredPlaces.IndexFieldOf(each, shape, hasWholeIds: true)));
+                var earlier = keys.ToIndex(
+                    fields.Select(each => StoredPlaces.IndexFieldOf(each, shape, hasWholeIds: true))
+                );
                 await states.Table.BuildIndexAsync(index, earlier, cancellationToken);
             }
         }
@@ -81,7 +84,13 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
             text.CountOnly ? [] : rows.ConvertAll(ToState),
             states.IsJson ? page.Count : rows.Count,
             page.Cursor,
-            page.Snapshot) { Index = page.Index, Examined = states.IsJson ? page.Examined : rows.Count, Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, Skipped: 0))] };
+            page.Snapshot
+        )
+        {
+            Index = page.Index,
+            Examined = states.IsJson ? page.Examined : rows.Count,
+            Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, Skipped: 0))],
+        };
 
         StoredState<TState> ToState(Row row) =>
             new()
@@ -95,7 +104,11 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
     }
 
     /// <summary>Rows can have a former name. So a name is only wrong if none has it, and a like state has rows.</summary>
-    private async Task RefuseMisspeltAsync<TState>(GrainType type, string stateName, CancellationToken cancellationToken)
+    private async Task RefuseMisspeltAsync<TState>(
+        GrainType type,
+        string stateName,
+        CancellationToken cancellationToken
+    )
     {
         var declared = StatesOf(type);
         if (
@@ -106,18 +119,29 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
         )
             throw new ArgumentException(
                 $"Grains of the type {type} have no state '{stateName}'. Their {like.StoredType} is '{like.Name}'.",
-                nameof(stateName));
+                nameof(stateName)
+            );
 
         async Task<bool> HasRowsAsync(string name) =>
-            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) => ReadAsync<TState>(type, text, token)).FirstOrDefaultAsync(cancellationToken) is not null;
+            await new QueryRun<StoredState<TState>>(KeysOf<TState>(type, name), shape: null, (text, token) =>
+                ReadAsync<TState>(type, text, token)
+            ).FirstOrDefaultAsync(cancellationToken)
+                is not null;
     }
 
-    private ValueShape? ShapeOf<TState>() => _shapes.GetOrAdd(typeof(TState), static (_, format) => format.ShapeOf<TState>(), states);
+    private ValueShape? ShapeOf<TState>() =>
+        _shapes.GetOrAdd(typeof(TState), static (_, format) => format.ShapeOf<TState>(), states);
 
     /// <summary>Empty if this silo does not have the class, or if the class makes its states by a factory.</summary>
     private DeclaredState[] StatesOf(GrainType type) =>
-        _declared.GetOrAdd(type, static (key, host) =>
-            host.GetService<GrainClassMap>() is { } classes && classes.TryGetGrainClass(key, out var grain) ? [.. DeclaredState.AllOf(grain)] : [], services);
+        _declared.GetOrAdd(
+            type,
+            static (key, host) =>
+                host.GetService<GrainClassMap>() is { } classes && classes.TryGetGrainClass(key, out var grain)
+                    ? [.. DeclaredState.AllOf(grain)]
+                    : [],
+            services
+        );
 
     private TState Decode<TState>(Row row)
     {
@@ -139,11 +163,15 @@ internal sealed class StateQueries(StateFormat states, IServiceProvider services
     {
         ArgumentNullException.ThrowIfNull(stateName);
         var named = Array.FindAll(StatesOf(type), each => each.Name == stateName);
-        if (named is [var first, ..] && !Array.Exists(named, each => each.Storage == storage && each.IsStoredAs(typeof(TState))))
+        if (
+            named is [var first, ..]
+            && !Array.Exists(named, each => each.Storage == storage && each.IsStoredAs(typeof(TState)))
+        )
             throw new ArgumentException(
                 $"Grains of the type {type} keep the state '{stateName}' as {first.StoredType} in the storage "
                     + $"'{first.Storage}'. Query that type, with the IGrainStateQueries that has this storage's key.",
-                nameof(stateName));
+                nameof(stateName)
+            );
         return new(
             Encoding.UTF8.GetBytes($"{states.Table.Root}{RowKey.Part(type.AsSpan())}/"),
             $"/{RowKey.Part(stateName)}"

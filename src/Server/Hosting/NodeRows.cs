@@ -197,7 +197,14 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
             async () =>
             {
                 var page = await Node.Queries.ReadAsync(keyspace, query, ToRow, cancellationToken);
-                return new RowPage(page.Items, page.ReadTimestamp) { Cursor = page.Cursor, Count = page.Count, Index = page.Index, Examined = page.Examined, Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))] };
+                return new RowPage(page.Items, page.ReadTimestamp)
+                {
+                    Cursor = page.Cursor,
+                    Count = page.Count,
+                    Index = page.Index,
+                    Examined = page.Examined,
+                    Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))],
+                };
             },
             cancellationToken
         );

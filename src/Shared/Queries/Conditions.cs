@@ -14,7 +14,9 @@ internal static class Conditions
         JsonNode?[] parts =
         [
             .. conditions
-                .SelectMany(each => each is JsonObject { Count: 1 } && each[word] is JsonArray inner ? inner.ToArray() : [each])
+                .SelectMany(each =>
+                    each is JsonObject { Count: 1 } && each[word] is JsonArray inner ? inner.ToArray() : [each]
+                )
                 .Select(each => each?.Parent is null ? each : each.DeepClone()),
         ];
         return parts is [JsonObject only] ? only : new() { [word] = new JsonArray(parts) };
@@ -57,12 +59,22 @@ internal static class Conditions
     public static JsonObject In(StoredPlace place, IEnumerable<object?> values)
     {
         if (place.PairKey is not null)
-            return Join("or", values.Select(pair => Join("and",
-                Equal(place.PartOfPair(isKey: true), Expressions.PropertyOf(pair, "Key")),
-                Equal(place.PartOfPair(isKey: false), Expressions.PropertyOf(pair, "Value")))));
+            return Join(
+                "or",
+                values.Select(pair =>
+                    Join(
+                        "and",
+                        Equal(place.PartOfPair(isKey: true), Expressions.PropertyOf(pair, "Key")),
+                        Equal(place.PartOfPair(isKey: false), Expressions.PropertyOf(pair, "Value"))
+                    )
+                )
+            );
         if (place.Shape.IdParts is [var telling, .. var others])
             return InIds(place, [.. values], place.IdPart(telling), Array.ConvertAll(others, place.IdPart));
-        return InForms(place, values.Where(value => CanHave(place, value)).SelectMany(value => place.Scalars.FormsOf(value, place.Source)));
+        return InForms(
+            place,
+            values.Where(value => CanHave(place, value)).SelectMany(value => place.Scalars.FormsOf(value, place.Source))
+        );
     }
 
     /// <summary>The word is <c>lt</c>, <c>lte</c>, <c>gt</c> or <c>gte</c>.</summary>
@@ -78,7 +90,11 @@ internal static class Conditions
             (_, 'l') => "lt",
             _ => "gte",
         };
-        return Join("or", Test(place.RequireOrder(), word, bound), InForms(place, place.Scalars.TextsBeyond(bound, word, place.Source)));
+        return Join(
+            "or",
+            Test(place.RequireOrder(), word, bound),
+            InForms(place, place.Scalars.TextsBeyond(bound, word, place.Source))
+        );
     }
 
     /// <summary>The word is <c>startsWith</c>, <c>endsWith</c> or <c>contains</c>.</summary>
@@ -89,7 +105,12 @@ internal static class Conditions
     public static JsonObject Any(StoredPlace list, JsonObject ofElement)
     {
         var isOfPairs = list.Items.Keys is not null;
-        if (isOfPairs || ofElement.ContainsKey("any") || (string?)ofElement["path"] is not { } path || path.Contains("[*]", StringComparison.Ordinal))
+        if (
+            isOfPairs
+            || ofElement.ContainsKey("any")
+            || (string?)ofElement["path"] is not { } path
+            || path.Contains("[*]", StringComparison.Ordinal)
+        )
         {
             var json = Test(list with { Missing = [] }, "any", ofElement);
             if (isOfPairs)
@@ -107,7 +128,12 @@ internal static class Conditions
         !place.IsUpper || value is not string text || text.AsSpan().SequenceEqual(text.ToUpperInvariant());
 
     private static JsonObject InForms(StoredPlace place, IEnumerable<JsonNode?> forms) =>
-        Join("or", forms.Chunk(MaxListValues).Select(some => some is [var only] ? Test(place, "eq", only) : Test(place, "in", new JsonArray(some))));
+        Join(
+            "or",
+            forms
+                .Chunk(MaxListValues)
+                .Select(some => some is [var only] ? Test(place, "eq", only) : Test(place, "in", new JsonArray(some)))
+        );
 
     /// <summary>The grains of one type share a condition.</summary>
     private static JsonObject InIds(StoredPlace place, object?[] ids, StoredPlace telling, StoredPlace[] others) =>
@@ -115,7 +141,9 @@ internal static class Conditions
             "or",
             ids.OfType<object>()
                 .GroupBy(id => string.Join(' ', others.Select(part => part.Shape.Write(id))), StringComparer.Ordinal)
-                .Select(alike => Join("and", others.Select(part => Equal(part, alike.First())).Prepend(In(telling, alike))))
+                .Select(alike =>
+                    Join("and", others.Select(part => Equal(part, alike.First())).Prepend(In(telling, alike)))
+                )
                 .Append(Array.Exists(ids, id => id is null) ? Test(place, "eq", operand: null) : Constant(holds: false))
         );
 }

@@ -13,18 +13,34 @@ internal static class Expressions
 
     /// <summary>Whether it only reads a parameter, a member or an item.</summary>
     public static bool IsAccess(Expression expression) =>
-        expression is ParameterExpression or MemberExpression or { NodeType: ExpressionType.ArrayIndex } or MethodCallExpression { Method.Name: "get_Item" };
+        expression
+            is ParameterExpression
+                or MemberExpression
+                or { NodeType: ExpressionType.ArrayIndex }
+                or MethodCallExpression { Method.Name: "get_Item" };
 
-    public static Expression[] OperandsOf(MethodCallExpression call) => [.. call.Arguments.Prepend(call.Object).OfType<Expression>()];
+    public static Expression[] OperandsOf(MethodCallExpression call) =>
+        [.. call.Arguments.Prepend(call.Object).OfType<Expression>()];
 
-    public static Expression Replace(Expression whole, ParameterExpression parameter, Expression by) => new Replacement(parameter, by).Visit(whole);
+    public static Expression Replace(Expression whole, ParameterExpression parameter, Expression by) =>
+        new Replacement(parameter, by).Visit(whole);
 
     public static Expression IsEqual(Expression item, object? value, bool ignoresCase) =>
         ignoresCase
-            ? Expression.Call(new Func<string, string, StringComparison, bool>(string.Equals).Method, item, Expression.Constant(value, typeof(string)), Expression.Constant(StringComparison.OrdinalIgnoreCase))
-            : Expression.Call(new Func<object, object, bool>(Equals).Method, Expression.Convert(item, typeof(object)), Expression.Constant(value, typeof(object)));
+            ? Expression.Call(
+                new Func<string, string, StringComparison, bool>(string.Equals).Method,
+                item,
+                Expression.Constant(value, typeof(string)),
+                Expression.Constant(StringComparison.OrdinalIgnoreCase)
+            )
+            : Expression.Call(
+                new Func<object, object, bool>(Equals).Method,
+                Expression.Convert(item, typeof(object)),
+                Expression.Constant(value, typeof(object))
+            );
 
-    public static object? Get(MemberInfo member, object owner) => member is FieldInfo known ? known.GetValue(owner) : ((PropertyInfo)member).GetValue(owner);
+    public static object? Get(MemberInfo member, object owner) =>
+        member is FieldInfo known ? known.GetValue(owner) : ((PropertyInfo)member).GetValue(owner);
 
     /// <summary>A property of a pair or a collection; null if it has none of this name.</summary>
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicProperties, typeof(KeyValuePair<,>))]
@@ -34,7 +50,9 @@ internal static class Expressions
     public static object? PropertyOf(object? owner, string name) => owner?.GetType().GetProperty(name)?.GetValue(owner);
 
     public static object? ComparerOf(object? collection) =>
-        collection is HashSet<string> set ? set.Comparer : PropertyOf(collection, "Comparer") ?? PropertyOf(collection, "KeyComparer");
+        collection is HashSet<string> set
+            ? set.Comparer
+            : PropertyOf(collection, "Comparer") ?? PropertyOf(collection, "KeyComparer");
 
     /// <summary>Takes a comparer or a <see cref="StringComparison"/>, or null for the usual one.</summary>
     public static bool IgnoresCase(object? comparison, Expression source) =>
@@ -42,8 +60,14 @@ internal static class Expressions
         {
             null or StringComparison.Ordinal => false,
             StringComparison.OrdinalIgnoreCase => true,
-            IEqualityComparer<string?> known when StringComparer.IsWellKnownOrdinalComparer(known, out var ignores) => ignores,
-            _ when comparison.GetType() is { Namespace: "System.Collections.Generic", BaseType.Name: "EqualityComparer`1" or "Comparer`1", Name: not ("DelegateEqualityComparer`1" or "ComparisonComparer`1") } => false,
+            IEqualityComparer<string?> known when StringComparer.IsWellKnownOrdinalComparer(known, out var ignores) =>
+                ignores,
+            _ when comparison.GetType()
+                    is {
+                        Namespace: "System.Collections.Generic",
+                        BaseType.Name: "EqualityComparer`1" or "Comparer`1",
+                        Name: not ("DelegateEqualityComparer`1" or "ComparisonComparer`1")
+                    } => false,
             _ => throw Refuse(source, "the database has no cultures or comparers; use Ordinal or OrdinalIgnoreCase"),
         };
 
@@ -64,8 +88,9 @@ internal static class Expressions
                 && (bool)Evaluate(both.Right)!,
             BinaryExpression { NodeType: ExpressionType.OrElse } either => (bool)Evaluate(either.Left)!
                 || (bool)Evaluate(either.Right)!,
-            BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } flags when flags.Left.Type == typeof(bool) =>
-                Equals(Evaluate(flags.Left), Evaluate(flags.Right)) == (flags.NodeType == ExpressionType.Equal),
+            BinaryExpression { NodeType: ExpressionType.Equal or ExpressionType.NotEqual } flags
+                when flags.Left.Type == typeof(bool) => Equals(Evaluate(flags.Left), Evaluate(flags.Right))
+                == (flags.NodeType == ExpressionType.Equal),
 
             // The interpreter knows no spans, so it gets neither this nor the logic around it.
             MethodCallExpression
@@ -99,14 +124,20 @@ internal static class Expressions
         new($"A query cannot use {part}: {why}.");
 
     public static NotSupportedException Unknown(Expression part) =>
-        Refuse(part, part switch
-        {
-            { NodeType: ExpressionType.Coalesce or ExpressionType.Conditional } => "write its cases with ==, && and ||",
-            { NodeType: ExpressionType.Convert } => "the conversion can change the value; convert the other side",
-            MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } => $"use Any, All or an indexer, or {Instead}",
-            _ => "it compares members with values, and has Equals, StartsWith, EndsWith, Contains, Any, All and Count; "
-                + Instead,
-        });
+        Refuse(
+            part,
+            part switch
+            {
+                { NodeType: ExpressionType.Coalesce or ExpressionType.Conditional } =>
+                    "write its cases with ==, && and ||",
+                { NodeType: ExpressionType.Convert } => "the conversion can change the value; convert the other side",
+                MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } =>
+                    $"use Any, All or an indexer, or {Instead}",
+                _ =>
+                    "it compares members with values, and has Equals, StartsWith, EndsWith, Contains, Any, All and Count; "
+                        + Instead,
+            }
+        );
 
     private static bool Keeps(Type from, Type to)
     {

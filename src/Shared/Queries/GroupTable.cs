@@ -4,9 +4,13 @@ using System.Diagnostics.CodeAnalysis;
 namespace GrainDb.Shared.Queries;
 
 /// <summary>The figure of each group. Null is a group too, which a <c>Dictionary</c> refuses as a key.</summary>
-internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, TFigure>> groups) : IReadOnlyDictionary<TKey, TFigure>
+internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, TFigure>> groups)
+    : IReadOnlyDictionary<TKey, TFigure>
 {
-    private readonly Dictionary<ValueTuple<TKey>, TFigure> _groups = groups.ToDictionary(each => ValueTuple.Create(each.Key), each => each.Value);
+    private readonly Dictionary<ValueTuple<TKey>, TFigure> _groups = groups.ToDictionary(
+        each => ValueTuple.Create(each.Key),
+        each => each.Value
+    );
 
     public int Count => _groups.Count;
 
@@ -18,9 +22,11 @@ internal sealed class GroupTable<TKey, TFigure>(IEnumerable<KeyValuePair<TKey, T
 
     public bool ContainsKey(TKey key) => _groups.ContainsKey(new(key));
 
-    public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TFigure value) => _groups.TryGetValue(new(key), out value);
+    public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TFigure value) =>
+        _groups.TryGetValue(new(key), out value);
 
-    public IEnumerator<KeyValuePair<TKey, TFigure>> GetEnumerator() => Keys.Zip(Values, KeyValuePair.Create).GetEnumerator();
+    public IEnumerator<KeyValuePair<TKey, TFigure>> GetEnumerator() =>
+        Keys.Zip(Values, KeyValuePair.Create).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }

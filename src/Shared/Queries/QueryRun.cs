@@ -24,7 +24,9 @@ internal sealed class QueryRun<TItem>(
         Order(text with { Order = [] }, member, isDescending);
 
     public QueryRun<TItem> ThenBy(LambdaExpression member, bool isDescending) =>
-        text.Order is [] ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.") : Order(text, member, isDescending);
+        text.Order is []
+            ? throw new InvalidOperationException("ThenBy needs OrderBy or OrderByDescending before it.")
+            : Order(text, member, isDescending);
 
     /// <summary>The database ends a page early when it has examined many keys, so this can take several.</summary>
     public async Task<FoundPage<TItem>> PageAsync(int limit, string? cursor, CancellationToken cancellationToken)
@@ -54,15 +56,23 @@ internal sealed class QueryRun<TItem>(
     public async Task<decimal> SumAsync(LambdaExpression number, CancellationToken cancellationToken) =>
         (await AddPagesAsync(Summing(number), cancellationToken)).Sum(group => group.Sum);
 
-    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(LambdaExpression key, CancellationToken cancellationToken) =>
-        GroupAsync<TKey, long>(text, key, groups => groups.Sum(group => group.Count), cancellationToken);
+    public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
+        LambdaExpression key,
+        CancellationToken cancellationToken
+    ) => GroupAsync<TKey, long>(text, key, groups => groups.Sum(group => group.Count), cancellationToken);
 
-    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey>(LambdaExpression key, LambdaExpression number, CancellationToken cancellationToken) =>
-        GroupAsync<TKey, decimal>(Summing(number), key, groups => groups.Sum(group => group.Sum), cancellationToken);
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey>(
+        LambdaExpression key,
+        LambdaExpression number,
+        CancellationToken cancellationToken
+    ) => GroupAsync<TKey, decimal>(Summing(number), key, groups => groups.Sum(group => group.Sum), cancellationToken);
 
     /// <summary>The groups of all pages.</summary>
     /// <exception cref="OverflowException">A sum is too large for a decimal.</exception>
-    public async Task<IReadOnlyCollection<FoundGroup>> AddPagesAsync(QueryText asked, CancellationToken cancellationToken)
+    public async Task<IReadOnlyCollection<FoundGroup>> AddPagesAsync(
+        QueryText asked,
+        CancellationToken cancellationToken
+    )
     {
         var groups = new Dictionary<string, FoundGroup>(StringComparer.Ordinal);
         await foreach (var page in ReadPagesAsync(asked with { CountOnly = true }, cancellationToken))
@@ -88,13 +98,25 @@ internal sealed class QueryRun<TItem>(
     private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
         new(before.ThenBy(StoredPlaces.KeyOf(member, shape).RequireOrder().ToField(), isDescending), shape, read);
 
-    private QueryText Summing(LambdaExpression number) => text with { Sum = StoredPlaces.SumOf(number, shape).ToJsonString() };
+    private QueryText Summing(LambdaExpression number) =>
+        text with
+        {
+            Sum = StoredPlaces.SumOf(number, shape).ToJsonString(),
+        };
 
     /// <summary>Two stored values can be read as one key. A value that gives no key of this type is in no group.</summary>
-    private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(QueryText asked, LambdaExpression key, Func<IEnumerable<FoundGroup>, TFigure> add, CancellationToken cancellationToken)
+    private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(
+        QueryText asked,
+        LambdaExpression key,
+        Func<IEnumerable<FoundGroup>, TFigure> add,
+        CancellationToken cancellationToken
+    )
     {
         var place = StoredPlaces.KeyOf(key, shape);
-        if (!typeof(TKey).IsAssignableFrom(place.Shape.Plain) || (place.Shape is PartShape && place.Reading != StoredPlace.Counted))
+        if (
+            !typeof(TKey).IsAssignableFrom(place.Shape.Plain)
+            || (place.Shape is PartShape && place.Reading != StoredPlace.Counted)
+        )
             throw Expressions.Refuse(key.Body, "group by a member of your own class, without a conversion");
         var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
         return new GroupTable<TKey, TFigure>(

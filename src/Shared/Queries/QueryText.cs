@@ -47,7 +47,12 @@ internal sealed record QueryText(ReadOnlyMemory<byte> Prefix, string Suffix)
     public byte[] ToBody() =>
         Write(
             ("where", Where is null ? null : JsonNode.Parse(Where)),
-            ("orderBy", Order is [] || CountOnly ? null : JsonNode.Parse(Order is [var only] ? only : $"[{string.Join(',', Order)}]")),
+            (
+                "orderBy",
+                Order is [] || CountOnly
+                    ? null
+                    : JsonNode.Parse(Order is [var only] ? only : $"[{string.Join(',', Order)}]")
+            ),
             ("groupBy", GroupBy is null ? null : JsonNode.Parse(GroupBy)),
             ("sum", Sum is null ? null : JsonNode.Parse(Sum)),
             ("limit", Limit),

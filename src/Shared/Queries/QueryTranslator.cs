@@ -15,7 +15,8 @@ internal sealed class QueryTranslator(StoredPlaces places)
         new QueryTranslator(StoredPlaces.Of(lambda, shape)).Translate(lambda.Body);
 
     /// <summary>For such a type, <c>==</c> asks whether both are one object, which after a read they never are.</summary>
-    private static bool ComparesReferences(BinaryExpression comparison) => comparison is { Method: null, Left.Type.IsValueType: false };
+    private static bool ComparesReferences(BinaryExpression comparison) =>
+        comparison is { Method: null, Left.Type.IsValueType: false };
 
     /// <summary>A test that meets null or a missing item is false, as it is in the database.</summary>
     private static bool HoldsForInitial(Expression test, Expression list)
@@ -26,7 +27,13 @@ internal sealed class QueryTranslator(StoredPlaces places)
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            return exception is NullReferenceException or ArgumentNullException or KeyNotFoundException or IndexOutOfRangeException or ArgumentOutOfRangeException
+            return
+                exception
+                    is NullReferenceException
+                        or ArgumentNullException
+                        or KeyNotFoundException
+                        or IndexOutOfRangeException
+                        or ArgumentOutOfRangeException
                 ? false
                 : throw Expressions.Refuse(list, "this test cannot be run on its initial items; let it begin empty");
         }
@@ -40,8 +47,9 @@ internal sealed class QueryTranslator(StoredPlaces places)
             BinaryExpression { NodeType: ExpressionType.OrElse or ExpressionType.Or } either => Connect("or", either),
             BinaryExpression { NodeType: not ExpressionType.ArrayIndex } comparison => Compare(comparison),
             UnaryExpression { NodeType: ExpressionType.Not } negation => Negate(negation.Operand),
-            ConditionalExpression choice when !places.IsStored(choice.Test) =>
-                Translate((bool)Expressions.Evaluate(choice.Test)! ? choice.IfTrue : choice.IfFalse),
+            ConditionalExpression choice when !places.IsStored(choice.Test) => Translate(
+                (bool)Expressions.Evaluate(choice.Test)! ? choice.IfTrue : choice.IfFalse
+            ),
             MethodCallExpression { Method.Name: not "get_Item" } call => Call(call),
             _ => Flag(condition, isSet: true),
         };
@@ -67,7 +75,8 @@ internal sealed class QueryTranslator(StoredPlaces places)
 
     /// <summary>Null unless it is a property of .NET that stands for a test.</summary>
     private JsonObject? TestOfProperty(Expression flag, bool isSet) =>
-        flag is MemberExpression { Expression: { } owner, Member: var member } && Expressions.IsOfFramework(member.DeclaringType)
+        flag is MemberExpression { Expression: { } owner, Member: var member }
+        && Expressions.IsOfFramework(member.DeclaringType)
             ? member.Name switch
             {
                 "HasValue" => Test(places.Locate(owner), isSet ? "ne" : "eq", operand: null),
@@ -95,16 +104,22 @@ internal sealed class QueryTranslator(StoredPlaces places)
             return Bound(places.Locate(stored), word, value);
         if (value is not null && ComparesReferences(comparison) && places.Locate(stored).Shape.IdParts is [])
             throw Expressions.Refuse(comparison, "it compares references; use Equals, or compare its parts");
-        var equal = value is bool isSet && stored.Type == typeof(bool)
-            ? isSet ? Translate(stored) : Negate(stored)
-            : Equal(places.Locate(stored), value);
+        var equal =
+            value is bool isSet && stored.Type == typeof(bool)
+                ? isSet
+                    ? Translate(stored)
+                    : Negate(stored)
+                : Equal(places.Locate(stored), value);
         return word == "eq" ? equal : Not(equal);
     }
 
     private JsonObject Call(MethodCallExpression call)
     {
         var (name, operands) = (call.Method.Name, Expressions.OperandsOf(call));
-        if (!Expressions.IsOfFramework(call.Method.DeclaringType) && (name, operands, call.Object) is not ("Equals", [_, _], not null))
+        if (
+            !Expressions.IsOfFramework(call.Method.DeclaringType)
+            && (name, operands, call.Object) is not ("Equals", [_, _], not null)
+        )
             throw Expressions.Unknown(call);
         bool? ignoresCase = null;
         if (operands is [_, _, var how] && call.Object?.Type.IsAssignableTo(typeof(IEqualityComparer)) != true)
@@ -112,15 +127,24 @@ internal sealed class QueryTranslator(StoredPlaces places)
         var isOfText = call.Method.DeclaringType == typeof(string);
         return (name, operands) switch
         {
-            ("Equals", [var one, var other]) => places.IsStored(one) ? Same(Text(one), other, call) : Same(Text(other), one, call),
-            ("StartsWith" or "EndsWith" or "Contains", [var text, var part]) when isOfText && places.IsStored(text) => Search(
-                Text(text),
-                char.ToLowerInvariant(name[0]) + name[1..],
-                places.ValueOf(part, call)?.ToString() ?? throw Expressions.Refuse(call, "its argument is null; test that first")
-            ),
+            ("Equals", [var one, var other]) => places.IsStored(one)
+                ? Same(Text(one), other, call)
+                : Same(Text(other), one, call),
+            ("StartsWith" or "EndsWith" or "Contains", [var text, var part]) when isOfText && places.IsStored(text) =>
+                Search(
+                    Text(text),
+                    char.ToLowerInvariant(name[0]) + name[1..],
+                    places.ValueOf(part, call)?.ToString()
+                        ?? throw Expressions.Refuse(call, "its argument is null; test that first")
+                ),
             ("IsNullOrEmpty", [var text]) => In(Text(text), [null, ""]),
             ("IsNullOrWhiteSpace", [var text]) => In(Text(text).As(StoredPlace.Trimmed, call), [null, ""]),
-            ("Contains", [var list, var item]) when !isOfText && !places.IsStored(list) => IsListed(call, list, item, ignoresCase),
+            ("Contains", [var list, var item]) when !isOfText && !places.IsStored(list) => IsListed(
+                call,
+                list,
+                item,
+                ignoresCase
+            ),
             ("Contains" or "ContainsKey" or "ContainsValue", [var list, var item]) when places.IsStored(list) =>
                 Contains(call, list, places.ValueOf(item, call), item.Type, ignoresCase),
             ("Any", [var list]) => HasAny(call, list),
@@ -129,7 +153,8 @@ internal sealed class QueryTranslator(StoredPlaces places)
             _ => throw Expressions.Unknown(call),
         };
 
-        StoredPlace Text(Expression text) => ignoresCase == true ? places.Locate(text).As(StoredPlace.Caseless, call) : places.Locate(text);
+        StoredPlace Text(Expression text) =>
+            ignoresCase == true ? places.Locate(text).As(StoredPlace.Caseless, call) : places.Locate(text);
     }
 
     /// <summary><c>Equals(object)</c> converts nothing: no long is equal to an int.</summary>
@@ -141,7 +166,8 @@ internal sealed class QueryTranslator(StoredPlaces places)
         if (place.Shape.Plain == typeof(object) || value is Array)
             throw Expressions.Refuse(place.Source, "a read gives another object; declare it as a text or a number");
         var stored = Array.Find(Expressions.OperandsOf(call), places.IsStored)!;
-        var type = stored is UnaryExpression boxing && stored.Type == typeof(object) ? boxing.Operand.Type : stored.Type;
+        var type =
+            stored is UnaryExpression boxing && stored.Type == typeof(object) ? boxing.Operand.Type : stored.Type;
         return type.IsInstanceOfType(value) ? Equal(place, value)
             : Type.GetTypeCode(place.Shape.Plain) != TypeCode.Object ? Constant(holds: false)
             : throw Expressions.Refuse(call, "compare it with a value of its own type");
@@ -153,17 +179,22 @@ internal sealed class QueryTranslator(StoredPlaces places)
         var comparer = Expressions.ComparerOf(values);
         if (ignoresCase is null && comparer is null && values is ICollection<string> and not IList<string>)
             throw Expressions.Refuse(call, "its collection may not compare ordinally; pass an array");
-        return In(ignoresCase ?? Expressions.IgnoresCase(comparer, call) ? place.As(StoredPlace.Caseless, call) : place, values.Cast<object?>());
+        return In(
+            ignoresCase ?? Expressions.IgnoresCase(comparer, call) ? place.As(StoredPlace.Caseless, call) : place,
+            values.Cast<object?>()
+        );
     }
 
     private static IEnumerable ListOf(Expression call, Expression list) =>
-        Expressions.Evaluate(Expressions.Unwrap(list)) as IEnumerable ?? throw Expressions.Refuse(call, "its list is null; test that first");
+        Expressions.Evaluate(Expressions.Unwrap(list)) as IEnumerable
+        ?? throw Expressions.Refuse(call, "its list is null; test that first");
 
     /// <summary>A set or a dictionary that a read fills keeps its comparer.</summary>
     private JsonObject Contains(MethodCallExpression call, Expression list, object? value, Type type, bool? ignoresCase)
     {
         list = Expressions.Unwrap(list);
-        var (owner, part) = call.Method.Name == "Contains" ? PartOf(list) : (list, call.Method.Name["Contains".Length..]);
+        var (owner, part) =
+            call.Method.Name == "Contains" ? PartOf(list) : (list, call.Method.Name["Contains".Length..]);
         if (part != "Value" && Expressions.IsAccess(owner))
             ignoresCase ??= Expressions.IgnoresCase(Expressions.ComparerOf(places.Locate(owner).Emptied), call);
         if ((ignoresCase == true && type != typeof(string)) || call.Method.DeclaringType!.Name == "KeyedCollection`2")
@@ -178,7 +209,12 @@ internal sealed class QueryTranslator(StoredPlaces places)
         places.DictionaryOf(list) is { } owner ? (owner, ((MemberExpression)list).Member.Name[..^1]) : (list, null);
 
     private JsonObject HasAny(Expression call, Expression list) =>
-        Expressions.Unwrap(list) is MethodCallExpression { Method.Name: "Where", Arguments: [var source, LambdaExpression { Parameters: [var element] } filter] }
+        Expressions.Unwrap(list)
+            is MethodCallExpression
+            {
+                Method.Name: "Where",
+                Arguments: [var source, LambdaExpression { Parameters: [var element] } filter]
+            }
             ? Exists(call, source, element, filter.Body)
             : Test(places.Locate(places.DictionaryOf(list) ?? list).Count(call), "gt", 0);
 
@@ -188,8 +224,12 @@ internal sealed class QueryTranslator(StoredPlaces places)
         var source = Expressions.Unwrap(list);
         while (source is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var inner, _] })
             source = Expressions.Unwrap(inner);
-        var none = Not(Exists(call, list, test.Parameters[0], Expression.NotEqual(test.Body, Expression.Constant(true))));
-        return places.IsStored(source) ? Join("and", Test(places.Locate(PartOf(source).Owner), "ne", operand: null), none) : none;
+        var none = Not(
+            Exists(call, list, test.Parameters[0], Expression.NotEqual(test.Body, Expression.Constant(true)))
+        );
+        return places.IsStored(source)
+            ? Join("and", Test(places.Locate(PartOf(source).Owner), "ne", operand: null), none)
+            : none;
     }
 
     private JsonObject Exists(Expression call, Expression list, ParameterExpression element, Expression test)
@@ -198,13 +238,28 @@ internal sealed class QueryTranslator(StoredPlaces places)
         if (!places.IsStored(list))
         {
             var values = ListOf(call, list).Cast<object?>();
-            return AnyOf([.. values.Select(each => Translate(Expressions.Replace(test, element, Expression.Constant(each, element.Type))))]);
+            return AnyOf([
+                .. values.Select(each =>
+                    Translate(Expressions.Replace(test, element, Expression.Constant(each, element.Type)))
+                ),
+            ]);
         }
 
-        if (list is MethodCallExpression { Method.Name: "Where" or "Select", Arguments: [var source, LambdaExpression { Parameters: [var inner] } step] } linq)
-            return Exists(call, source, inner, linq.Method.Name == "Where"
-                ? Expression.AndAlso(step.Body, Expressions.Replace(test, element, inner))
-                : Expressions.Replace(test, element, step.Body));
+        if (
+            list is MethodCallExpression
+            {
+                Method.Name: "Where" or "Select",
+                Arguments: [var source, LambdaExpression { Parameters: [var inner] } step]
+            } linq
+        )
+            return Exists(
+                call,
+                source,
+                inner,
+                linq.Method.Name == "Where"
+                    ? Expression.AndAlso(step.Body, Expressions.Replace(test, element, inner))
+                    : Expressions.Replace(test, element, step.Body)
+            );
         if (places.IsStored(test))
             throw Expressions.Refuse(call, "it can test only its element; move the other tests out of it");
         var (owner, part) = PartOf(list);
@@ -218,7 +273,10 @@ internal sealed class QueryTranslator(StoredPlaces places)
         var stored = Any(list, new QueryTranslator(places.Inside(element, place)).Translate(test));
         var always = HasMatch(list.Emptied);
         if (always && list.Items.Keys is not null && part != "Key")
-            throw Expressions.Refuse(list.Source, "each read mixes its initial items with the stored ones; let it begin empty");
+            throw Expressions.Refuse(
+                list.Source,
+                "each read mixes its initial items with the stored ones; let it begin empty"
+            );
 
         // No stored collection has a negative count.
         var marked = list.AsCount(initial => HasMatch(initial) ? -1 : null);
@@ -228,7 +286,9 @@ internal sealed class QueryTranslator(StoredPlaces places)
 
         bool HasMatch(object? initial) =>
             (StoredPlace.ItemsOf(initial) ?? [])
-                .Select(item => Expression.Constant(part is null ? item : Expressions.PropertyOf(item, part), element.Type))
+                .Select(item =>
+                    Expression.Constant(part is null ? item : Expressions.PropertyOf(item, part), element.Type)
+                )
                 .Any(item => HoldsForInitial(Expressions.Replace(test, element, item), list.Source));
     }
 }

@@ -34,12 +34,14 @@ internal sealed class ScalarForm
             || Array.IndexOf(Ordered, _type) >= 0
             || (_type == typeof(DateOnly) && text == "2001-02-03")
             || (_type == typeof(TimeOnly) && text == "14:05:06");
-        HasInfinity = sample is not null && SampleOf(_type) switch
-        {
-            double => ValueShape.Try(() => shape.Write(double.PositiveInfinity)) is not null,
-            float => ValueShape.Try(() => shape.Write(float.PositiveInfinity)) is not null,
-            _ => false,
-        };
+        HasInfinity =
+            sample is not null
+            && SampleOf(_type) switch
+            {
+                double => ValueShape.Try(() => shape.Write(double.PositiveInfinity)) is not null,
+                float => ValueShape.Try(() => shape.Write(float.PositiveInfinity)) is not null,
+                _ => false,
+            };
     }
 
     public bool IsNumber { get; }
@@ -101,7 +103,8 @@ internal sealed class ScalarForm
         return ValueShape.Try(() =>
             node is null ? null
             : IsTime ? TimeOf(((DateTimeOffset)node).UtcTicks)
-            : IsInstant && IsNumber && (decimal)node < BeforeAllTimes / 2 ? TimeOf((long)((decimal)node - BeforeAllTimes))
+            : IsInstant && IsNumber && (decimal)node < BeforeAllTimes / 2
+                ? TimeOf((long)((decimal)node - BeforeAllTimes))
             : _shape.Read(json)
         );
     }
@@ -119,7 +122,12 @@ internal sealed class ScalarForm
         if (!_type.IsEnum || constant is null or double or float or decimal)
             return RoundingOf(constant) == 0 ? [written] : [];
         var value = (Enum)Enum.ToObject(_type, constant);
-        string[] others = [value.ToString("D"), $"\"{value}\"", $"\"{JsonNamingPolicy.CamelCase.ConvertName(value.ToString())}\""];
+        string[] others =
+        [
+            value.ToString("D"),
+            $"\"{value}\"",
+            $"\"{JsonNamingPolicy.CamelCase.ConvertName(value.ToString())}\"",
+        ];
         return others
             .Where(json => value.Equals(Enum.IsDefined(_type, value) ? _shape.TryRead(json) : Read(json)))
             .Select(json => JsonNode.Parse(json))
@@ -135,16 +143,30 @@ internal sealed class ScalarForm
             return HasInfinity ? [side < 0 ? "-Infinity" : "Infinity"] : [];
         return Enum.GetValuesAsUnderlyingType(_type)
             .Cast<object>()
-            .Where(each => side * Convert.ToDecimal(each, CultureInfo.InvariantCulture).CompareTo((decimal)bound) >= (word[^1] == 'e' ? 0 : 1))
+            .Where(each =>
+                side * Convert.ToDecimal(each, CultureInfo.InvariantCulture).CompareTo((decimal)bound)
+                >= (word[^1] == 'e' ? 0 : 1)
+            )
             .SelectMany(each => FormsOf(each, source).Skip(1));
     }
 
     /// <summary>A converter can write the numbers of an enum as text only where they have names.</summary>
     private static object? SampleOf(Type type) =>
         Array.Find<object>(
-            [SampleTime, new DateTimeOffset(SampleTime), DateOnly.FromDateTime(SampleTime), TimeOnly.FromDateTime(SampleTime), "a"],
+            [
+                SampleTime,
+                new DateTimeOffset(SampleTime),
+                DateOnly.FromDateTime(SampleTime),
+                TimeOnly.FromDateTime(SampleTime),
+                "a",
+            ],
             each => each.GetType() == type
-        ) ?? (type.IsEnum && Enum.GetNames(type) is [var first, ..] ? Enum.Parse(type, first) : Expressions.DefaultOf(type));
+        )
+        ?? (
+            type.IsEnum && Enum.GetNames(type) is [var first, ..]
+                ? Enum.Parse(type, first)
+                : Expressions.DefaultOf(type)
+        );
 
     private static long TicksOf(object time) =>
         time switch
@@ -155,7 +177,9 @@ internal sealed class ScalarForm
         };
 
     private object TimeOf(long ticks) =>
-        _type == typeof(DateTime) ? new DateTime(ticks, DateTimeKind.Utc) : (object)new DateTimeOffset(ticks, TimeSpan.Zero);
+        _type == typeof(DateTime)
+            ? new DateTime(ticks, DateTimeKind.Utc)
+            : (object)new DateTimeOffset(ticks, TimeSpan.Zero);
 
     private JsonNode? WriteOwn(object value)
     {

@@ -44,7 +44,8 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     public ScalarForm Scalars => Shape.Scalars;
 
     public StoredItems Items =>
-        Shape.FindItems() ?? throw Expressions.Refuse(Source, $"it is not stored as a list or dictionary; {Expressions.Instead}");
+        Shape.FindItems()
+        ?? throw Expressions.Refuse(Source, $"it is not stored as a list or dictionary; {Expressions.Instead}");
 
     /// <summary>What a read makes of an empty collection here. A serializer can fill the initial one.</summary>
     public IEnumerable? Emptied => ReadInOwner?.Invoke(Items.Keys is null ? "[]" : "{}") as IEnumerable;
@@ -67,16 +68,30 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             return Count(access);
         var member = Shape.FindMember(access.Member)
             ?? throw Expressions.Refuse(access, $"the serializer does not store that member; {AdviceFor(owner)}");
-        var step = PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
+        var step =
+            PathSyntax.IsPlainName(member.Name) && !member.HasTwin ? $".{member.Name}" : PathSyntax.Quote(member.Name);
         var blank = member.Get is null ? null : Read("{}") ?? Read(SampleWithout(member.Name));
-        return Below(access, step, member.Shape, each => Expressions.Get(access.Member, each), blank is null ? OfSubclasses() : Get(blank)) with
+        return Below(
+            access,
+            step,
+            member.Shape,
+            each => Expressions.Get(access.Member, each),
+            blank is null ? OfSubclasses() : Get(blank)
+        ) with
         {
             ReadInOwner = json => Get(Read($"{{{JsonValue.Create(member.Name).ToJsonString()}:{json}}}")),
         };
 
         // If the classes disagree, the default of the type is at least what a serializer leaves out.
         object? OfSubclasses() =>
-            member.Get is not null && Shape.Subclasses.Select(each => Get(each.TryRead("{}"))).DistinctBy(each => each is ValueType or string ? each : each?.GetType()).ToList() is [{ } common] ? common : member.LeftOut;
+            member.Get is not null
+            && Shape
+                .Subclasses.Select(each => Get(each.TryRead("{}")))
+                .DistinctBy(each => each is ValueType or string ? each : each?.GetType())
+                .ToList()
+                is [{ } common]
+                ? common
+                : member.LeftOut;
 
         object? Get(object? holder) => holder is null ? null : ValueShape.Try(() => member.Get?.Invoke(holder));
     }
@@ -87,7 +102,13 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         if (Items.Keys is null && index is int position and >= 0)
         {
             RequireOnlyStoredItems();
-            return Below(source, $"[{position}]", Items.Values, list => ItemsOf(list)?.ElementAtOrDefault(position), lacking: null);
+            return Below(
+                source,
+                $"[{position}]",
+                Items.Values,
+                list => ItemsOf(list)?.ElementAtOrDefault(position),
+                lacking: null
+            );
         }
 
         if (Items.Keys is null || index is null)
@@ -108,11 +129,19 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
 
     /// <summary>The number of stored items, or a number that stands for the collection where it is missing.</summary>
     public StoredPlace AsCount(Func<object?, int?> ofMissing) =>
-        this with { Shape = Counts, Reading = Counted, Missing = [.. Missing.Select(ofMissing).Cast<object?>()] };
+        this with
+        {
+            Shape = Counts,
+            Reading = Counted,
+            Missing = [.. Missing.Select(ofMissing).Cast<object?>()],
+        };
 
     /// <summary>An element or pair, as the <c>$</c> of a condition in <c>any</c>.</summary>
     public StoredPlace Element() =>
-        new(Source, Items.Values, Document) { PairKey = Items.Keys is { } keys ? new PartShape(keys, key => NameOf(key)) : null };
+        new(Source, Items.Values, Document)
+        {
+            PairKey = Items.Keys is { } keys ? new PartShape(keys, key => NameOf(key)) : null,
+        };
 
     public StoredPlace PartOfPair(bool isKey) =>
         Below(Source, isKey ? "[0]" : "[1]", isKey ? PairKey! : Shape, _ => null, lacking: null);
@@ -120,8 +149,15 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>Every element, by <c>[*]</c>.</summary>
     public StoredPlace Elements() =>
         Items.Keys is null
-            ? Element() with { Path = $"{Path}[*]", Missing = new object?[Missing.Length] }
-            : throw Expressions.Refuse(Source, "an index cannot have all of a dictionary; give it the value of one key");
+            ? Element() with
+            {
+                Path = $"{Path}[*]",
+                Missing = new object?[Missing.Length],
+            }
+            : throw Expressions.Refuse(
+                Source,
+                "an index cannot have all of a dictionary; give it the value of one key"
+            );
 
     /// <summary>One of <see cref="ValueShape.IdParts"/>. It takes the constants of the whole.</summary>
     public StoredPlace IdPart(string path)
@@ -132,7 +168,11 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             Path = Path + path,
             Missing = [.. Missing, .. new object?[steps.Count]],
             Shape = new PartShape(Shape.Plain, whole =>
-                steps.Aggregate(Shape.Write(whole), (json, step) => step.Name is null ? json?[step.Position] : json?[step.Name])?.DeepClone()
+                steps
+                    .Aggregate(Shape.Write(whole), (json, step) =>
+                        step.Name is null ? json?[step.Position] : json?[step.Name]
+                    )
+                    ?.DeepClone()
             ),
         };
     }
@@ -140,14 +180,25 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>The same text in another reading.</summary>
     public StoredPlace As(string reading, Expression source) =>
         Reading is null || (reading == Caseless && IsUpper)
-            ? this with { Reading = reading, Source = source, IsUpper = false }
-            : throw Expressions.Refuse(source, "it can only trim a text, change its case or ignore that; use one of them");
+            ? this with
+            {
+                Reading = reading,
+                Source = source,
+                IsUpper = false,
+            }
+            : throw Expressions.Refuse(
+                source,
+                "it can only trim a text, change its case or ignore that; use one of them"
+            );
 
     /// <exception cref="NotSupportedException">The stored values have another order than those in C#.</exception>
     public StoredPlace RequireOrder() =>
         Scalars.HasOrder
             ? this
-            : throw Expressions.Refuse(Source, "its stored form does not have the order of its values; use == or Contains, or store a number");
+            : throw Expressions.Refuse(
+                Source,
+                "its stored form does not have the order of its values; use == or Contains, or store a number"
+            );
 
     /// <summary>
     /// An initial value from a clock or from chance differs at each read. It would move its rows between the pages of
@@ -157,8 +208,14 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     public StoredPlace Steady(StoredPlace again) =>
         this with
         {
-            Missing = [.. Missing.Zip(again.Missing, (one, other) =>
-                IsOfClock(one) || (one is ValueType or string && !one.Equals(other)) ? Expressions.DefaultOf(Shape.Declared) : one)],
+            Missing =
+            [
+                .. Missing.Zip(again.Missing, (one, other) =>
+                    IsOfClock(one) || (one is ValueType or string && !one.Equals(other))
+                        ? Expressions.DefaultOf(Shape.Declared)
+                        : one
+                ),
+            ],
         };
 
     public JsonObject ToField()
@@ -186,7 +243,8 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     }
 
     private static string AdviceFor(Type owner) =>
-        owner == typeof(DateTime) || owner == typeof(DateTimeOffset) || owner == typeof(DateOnly) ? "compare the whole time with two bounds"
+        owner == typeof(DateTime) || owner == typeof(DateTimeOffset) || owner == typeof(DateOnly)
+            ? "compare the whole time with two bounds"
         : owner.Name == "GrainId" ? "compare the whole id"
         : owner == typeof(string) ? $"use string.IsNullOrEmpty, or {Expressions.Instead}"
         : Expressions.Instead;
@@ -195,12 +253,18 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     private static bool IsOfClock(object? value)
     {
         var now = DateTimeOffset.UtcNow;
-        value = (value as DateTime?)?.Ticks ?? (value as DateTimeOffset?)?.Ticks ?? ((value as DateOnly?)?.DayNumber * TimeSpan.TicksPerDay) ?? value;
-        return IsNear(now.ToUnixTimeSeconds(), 1) || IsNear(now.ToUnixTimeMilliseconds(), 1000) || IsNear(now.Ticks, TimeSpan.TicksPerSecond);
+        value = (value as DateTime?)?.Ticks
+            ?? (value as DateTimeOffset?)?.Ticks
+            ?? ((value as DateOnly?)?.DayNumber * TimeSpan.TicksPerDay)
+            ?? value;
+        return IsNear(now.ToUnixTimeSeconds(), 1)
+            || IsNear(now.ToUnixTimeMilliseconds(), 1000)
+            || IsNear(now.Ticks, TimeSpan.TicksPerSecond);
 
         bool IsNear(double present, double second) =>
             value is int or uint or long or double
-            && Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - present) < second * TimeSpan.SecondsPerDay * ClockDays;
+            && Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - present)
+                < second * TimeSpan.SecondsPerDay * ClockDays;
     }
 
     private JsonNode? WriteMissing(object? value) =>
@@ -216,7 +280,13 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         return json;
     }
 
-    private StoredPlace Below(Expression source, string step, ValueShape shape, Func<object, object?> get, object? lacking) =>
+    private StoredPlace Below(
+        Expression source,
+        string step,
+        ValueShape shape,
+        Func<object, object?> get,
+        object? lacking
+    ) =>
         new(source, shape, Document)
         {
             Path = Path + step,
@@ -235,7 +305,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
                 declared == typeof(string) ? JsonValue.Create("a@b.example")
                 : declared == typeof(Guid) ? JsonValue.Create(Guid.AllBitsSet)
                 : Type.GetTypeCode(declared) is >= TypeCode.SByte and <= TypeCode.Decimal ? JsonValue.Create(1)
-                : declared.IsArray || (declared.GenericTypeArguments is [_] && typeof(IEnumerable).IsAssignableFrom(declared)) ? new JsonArray()
+                : declared.IsArray
+                || (declared.GenericTypeArguments is [_] && typeof(IEnumerable).IsAssignableFrom(declared))
+                    ? new JsonArray()
                 : null;
             if (sample is not null)
                 json[name] = sample;

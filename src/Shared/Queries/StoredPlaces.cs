@@ -18,7 +18,10 @@ internal sealed class StoredPlaces
     {
         ArgumentNullException.ThrowIfNull(lambda);
         return shape is null
-            ? throw Expressions.Refuse(lambda, "the values are not JSON of a known serializer; list them, and filter in C#")
+            ? throw Expressions.Refuse(
+                lambda,
+                "the values are not JSON of a known serializer; list them, and filter in C#"
+            )
             : new(new() { [lambda.Parameters[0]] = new(lambda.Parameters[0], shape, shape) });
     }
 
@@ -35,13 +38,15 @@ internal sealed class StoredPlaces
     {
         var places = Of(member, shape);
         var place = places.Locate(
-            Expressions.Unwrap(member.Body) is UnaryExpression { NodeType: ExpressionType.Convert, Method.DeclaringType: var target } cast
+            Expressions.Unwrap(member.Body)
+                is UnaryExpression { NodeType: ExpressionType.Convert, Method.DeclaringType: var target } cast
             && target == typeof(decimal)
             && cast.Method.ReturnType == target
                 ? cast.Operand
                 : member.Body
         );
-        return place.Scalars.IsNumber && Type.GetTypeCode(place.Shape.Plain) is >= TypeCode.SByte and <= TypeCode.Decimal
+        return
+            place.Scalars.IsNumber && Type.GetTypeCode(place.Shape.Plain) is >= TypeCode.SByte and <= TypeCode.Decimal
             ? place.ToField()
             : throw Expressions.Refuse(member.Body, "it is not stored as a number; add a member that is");
     }
@@ -51,13 +56,18 @@ internal sealed class StoredPlaces
         var places = Of(member, shape);
         var place = Expressions.Unwrap(member.Body) switch
         {
-            MethodCallExpression { Method.Name: "Select", Arguments: [var list, LambdaExpression { Parameters: [var element] } selector] } =>
-                places.Inside(element, places.Locate(list).Elements()).LocateSteady(selector.Body),
+            MethodCallExpression
+            {
+                Method.Name: "Select",
+                Arguments: [var list, LambdaExpression { Parameters: [var element] } selector]
+            } => places.Inside(element, places.Locate(list).Elements()).LocateSteady(selector.Body),
             var body => places.LocateSteady(body),
         };
         if (place.Shape.FindItems() is { Keys: null })
             place = place.Elements();
-        return (!hasWholeIds && place.Shape.IdParts is [var telling, ..] ? place.IdPart(telling) : place).ToIndexField();
+        return (
+            !hasWholeIds && place.Shape.IdParts is [var telling, ..] ? place.IdPart(telling) : place
+        ).ToIndexField();
     }
 
     /// <summary>The places in a lambda that takes an element.</summary>
@@ -79,12 +89,20 @@ internal sealed class StoredPlaces
         Expressions.Unwrap(expression) switch
         {
             ParameterExpression root => _roots[root]
-                ?? throw Expressions.Refuse(root, "Any and All can test only their element; move this test out of them"),
-            MemberExpression { Expression: { } owner, Member.Name: "Count" } access => Locate(DictionaryOf(owner) ?? owner).Member(access),
+                ?? throw Expressions.Refuse(
+                    root,
+                    "Any and All can test only their element; move this test out of them"
+                ),
+            MemberExpression { Expression: { } owner, Member.Name: "Count" } access => Locate(
+                    DictionaryOf(owner) ?? owner
+                )
+                .Member(access),
             MemberExpression { Expression: { } owner } access => Locate(owner).Member(access),
             UnaryExpression { NodeType: ExpressionType.ArrayLength } length => Locate(length.Operand).Count(length),
-            BinaryExpression { NodeType: ExpressionType.ArrayIndex } item when !IsStored(item.Right) =>
-                Locate(item.Left).Item(item, Expressions.Evaluate(item.Right)),
+            BinaryExpression { NodeType: ExpressionType.ArrayIndex } item when !IsStored(item.Right) => Locate(
+                    item.Left
+                )
+                .Item(item, Expressions.Evaluate(item.Right)),
             MethodCallExpression call when Expressions.IsOfFramework(call.Method.DeclaringType) => LocateCall(call),
             _ => throw Expressions.Unknown(expression),
         };
@@ -104,12 +122,17 @@ internal sealed class StoredPlaces
         return (call.Method.Name, Expressions.OperandsOf(call)) switch
         {
             ("Count" or "LongCount", [var list]) => Locate(DictionaryOf(list) ?? list).Count(call),
-            ("get_Item", [var list, var index]) when !IsStored(index) && call.Method.DeclaringType!.Name != "KeyedCollection`2" =>
-                Locate(list).Item(call, Expressions.Evaluate(index)),
+            ("get_Item", [var list, var index])
+                when !IsStored(index) && call.Method.DeclaringType!.Name != "KeyedCollection`2" => Locate(list)
+                .Item(call, Expressions.Evaluate(index)),
             ("ToLower" or "ToUpper", _) when CultureInfo.CurrentCulture.TextInfo.ToLower('I') != 'i' =>
                 throw Expressions.Refuse(call, "this culture has its own rule for the letter I; use ToLowerInvariant"),
             ("ToLower" or "ToLowerInvariant", [var text]) when isOfText => Locate(text).As(StoredPlace.Lowercase, call),
-            ("ToUpper" or "ToUpperInvariant", [var text]) when isOfText => Locate(text).As(StoredPlace.Caseless, call) with { IsUpper = true },
+            ("ToUpper" or "ToUpperInvariant", [var text]) when isOfText => Locate(text)
+                .As(StoredPlace.Caseless, call) with
+            {
+                IsUpper = true,
+            },
             ("Trim", [var text]) when isOfText => Locate(text).As(StoredPlace.Trimmed, call),
             _ => throw Expressions.Unknown(call),
         };

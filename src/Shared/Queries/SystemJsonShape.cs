@@ -24,12 +24,16 @@ internal sealed class SystemJsonShape : ValueShape
 
     /// <summary>Orleans stores a grain as its id and its interface.</summary>
     public override string[] IdParts =>
-        field ??= Options.Converters.FirstOrDefault(each => each.CanConvert(Plain))?.GetType().FullName == "Orleans.Serialization.GrainReferenceConverter"
-            ? ["[0]"]
-            : [];
+        field ??=
+            Options.Converters.FirstOrDefault(each => each.CanConvert(Plain))?.GetType().FullName
+            == "Orleans.Serialization.GrainReferenceConverter"
+                ? ["[0]"]
+                : [];
 
     public override IEnumerable<(string Name, Type Type)> Arguments =>
-        Lenient.Properties.Where(each => each.AssociatedParameter is not null).Select(each => (each.Name, each.PropertyType));
+        Lenient
+            .Properties.Where(each => each.AssociatedParameter is not null)
+            .Select(each => (each.Name, each.PropertyType));
 
     public override bool HasParts => Parts.Kind != JsonTypeInfoKind.None;
 
@@ -42,7 +46,8 @@ internal sealed class SystemJsonShape : ValueShape
             : Plain == Declared ? _info
             : Options.GetTypeInfo(Plain);
 
-    private JsonTypeInfo Lenient => field ??= (Parts.Kind == JsonTypeInfoKind.Object ? Try(WithoutRequired) : null) ?? _info;
+    private JsonTypeInfo Lenient =>
+        field ??= (Parts.Kind == JsonTypeInfoKind.Object ? Try(WithoutRequired) : null) ?? _info;
 
     /// <summary>The handling of numbers does not reach into an object.</summary>
     private bool HasScalars => !(FindItems()?.Values ?? this).HasParts;
@@ -70,12 +75,21 @@ internal sealed class SystemJsonShape : ValueShape
             found = Parts.Properties.FirstOrDefault(each =>
                 each.AttributeProvider is MemberInfo known ? known.Name == member.Name : each.Name == usualName
             );
-        if (found is not { Get: not null, IsExtensionData: false } || (found.Set is null && Options.IgnoreReadOnlyProperties))
+        if (
+            found is not { Get: not null, IsExtensionData: false }
+            || (found.Set is null && Options.IgnoreReadOnlyProperties)
+        )
             return null;
         var shape = ShapeOf(found, member);
-        var creation = found.ObjectCreationHandling ?? Parts.PreferredPropertyObjectCreationHandling ?? Options.PreferredObjectCreationHandling;
-        var isRead = found is not { Set: null, AssociatedParameter: null } || (creation == JsonObjectCreationHandling.Populate && shape.HasParts);
-        var omitsDefault = found.ShouldSerialize is not null || Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
+        var creation = found.ObjectCreationHandling
+            ?? Parts.PreferredPropertyObjectCreationHandling
+            ?? Options.PreferredObjectCreationHandling;
+        var isRead =
+            found is not { Set: null, AssociatedParameter: null }
+            || (creation == JsonObjectCreationHandling.Populate && shape.HasParts);
+        var omitsDefault =
+            found.ShouldSerialize is not null
+            || Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
 
         // A read fails without a required member, so such a value must not match.
         return found.IsRequired
@@ -84,7 +98,9 @@ internal sealed class SystemJsonShape : ValueShape
                 found.Name,
                 shape,
                 isRead ? found.Get : null,
-                isRead || omitsDefault ? found.AssociatedParameter?.DefaultValue ?? Expressions.DefaultOf(shape.Declared) : null
+                isRead || omitsDefault
+                    ? found.AssociatedParameter?.DefaultValue ?? Expressions.DefaultOf(shape.Declared)
+                    : null
             );
     }
 
@@ -94,7 +110,10 @@ internal sealed class SystemJsonShape : ValueShape
         var options = Options;
         if (found.PropertyType == typeof(object) && found.AttributeProvider is null)
             return Of(options.GetTypeInfo((member as PropertyInfo)?.PropertyType ?? ((FieldInfo)member).FieldType));
-        if ((found.NumberHandling ?? Parts.NumberHandling) is { } numbers && Of(options.GetTypeInfo(found.PropertyType)).HasScalars)
+        if (
+            (found.NumberHandling ?? Parts.NumberHandling) is { } numbers
+            && Of(options.GetTypeInfo(found.PropertyType)).HasScalars
+        )
             options = new(options) { NumberHandling = numbers };
         if (found.CustomConverter is { } converter)
             (options = new(options)).Converters.Insert(0, converter);

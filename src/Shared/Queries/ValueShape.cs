@@ -36,7 +36,8 @@ internal abstract class ValueShape(Type type)
     public virtual bool HasParts => false;
 
     /// <summary>Of an abstract type, which no trial can create: the classes below it.</summary>
-    public ValueShape[] Subclasses => field ??= [.. FindSubclasses(Plain).Select(each => Try(() => ShapeOfClass(each))).OfType<ValueShape>()];
+    public ValueShape[] Subclasses =>
+        field ??= [.. FindSubclasses(Plain).Select(each => Try(() => ShapeOfClass(each))).OfType<ValueShape>()];
 
     /// <summary>Runs a user's constructor, getter or converter on a value that it may refuse.</summary>
     public static T? Try<T>(Func<T?> trial)
@@ -78,7 +79,9 @@ internal abstract class ValueShape(Type type)
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "No read creates a class that was trimmed.")]
     private static Type[] FindSubclasses(Type declared) =>
         declared.IsAbstract && !Expressions.IsOfFramework(declared)
-            ? Array.FindAll(Try(() => declared.Assembly.GetTypes()) ?? [], each => !each.IsAbstract && each.IsAssignableTo(declared))
+            ? Array.FindAll(Try(() => declared.Assembly.GetTypes()) ?? [], each =>
+                !each.IsAbstract && each.IsAssignableTo(declared)
+            )
             : [];
 }
 

@@ -36,7 +36,10 @@ public sealed class QueryTests : IAsyncLifetime
             ("2", 3, false),
             (Shop.TotalsOf(scanned), scanned.GetProperty("examined").GetInt32(), scanned.TryGetProperty("index", out _))
         );
-        Assert.Equal(("10 2 1", "2 1"), (await _shop.TotalsAsync(), await _shop.TotalsAsync(await _shop.CursorAsync())));
+        Assert.Equal(
+            ("10 2 1", "2 1"),
+            (await _shop.TotalsAsync(), await _shop.TotalsAsync(await _shop.CursorAsync()))
+        );
         await _shop.SendAsync($"GET {_shop.IndexPath}", 404);
 
         await _shop.CreateIndexAsync();
@@ -115,14 +118,19 @@ public sealed class QueryTests : IAsyncLifetime
             Assert.Equal(QueryLimits.MaxGroups, groups.Max(each => each.GetArrayLength()));
             Assert.Equal(
                 Enumerable.Range(1, 4_000).Select(total => (decimal)total).Concat(Enumerable.Repeat(7e28m, 4)),
-                groups.SelectMany(each => each.EnumerateArray()).Select(group => group.GetProperty("sum").GetDecimal()).Order());
+                groups
+                    .SelectMany(each => each.EnumerateArray())
+                    .Select(group => group.GetProperty("sum").GetDecimal())
+                    .Order()
+            );
         }
     }
 
     [LongFact]
     public async Task Beside_an_old_node_queries_go_on_and_then_the_index_is_widened()
     {
-        const string Typed = "'prefix':'o/','limit':2,'orderBy':{'path':'$.total','read':{'ignoreCase':true,'defaults':[0]}}";
+        const string Typed =
+            "'prefix':'o/','limit':2,'orderBy':{'path':'$.total','read':{'ignoreCase':true,'defaults':[0]}}";
         await _shop.SendAsync("PUT /v1/kv/shop/o/other", 201, "{'total':-1,'Total':1.5}");
         await SetFormatAsync(NodeRow.FormatOf040);
         await _shop.CreateIndexAsync();
@@ -134,10 +142,21 @@ public sealed class QueryTests : IAsyncLifetime
         var groups = await _shop.PagesAsync(",'groupBy':{'path':'$.total'}");
         var sum = await _shop.QueryAsync("'sum':{'path':'$.total'},'where':{'path':'$.total','lt':3}");
         var narrow = await _shop.QueryAsync(Typed);
-        Assert.Equal((4_000, 2, "-1 1"), (groups.Sum(page => page.GetProperty("groups").GetArrayLength()), sum.GetProperty("sum").GetInt32(), Shop.TotalsOf(narrow)));
+        Assert.Equal(
+            (4_000, 2, "-1 1"),
+            (
+                groups.Sum(page => page.GetProperty("groups").GetArrayLength()),
+                sum.GetProperty("sum").GetInt32(),
+                Shop.TotalsOf(narrow)
+            )
+        );
 
         await SetFormatAsync(NodeRow.FormatOf050);
-        await _shop.SendAsync($"PUT {_shop.IndexPath}", 200, "{'prefix':'o/','fields':[{'path':'$.total','default':0}]}");
+        await _shop.SendAsync(
+            $"PUT {_shop.IndexPath}",
+            200,
+            "{'prefix':'o/','fields':[{'path':'$.total','default':0}]}"
+        );
         await _shop.UntilReadyAsync();
 
         var wide = await _shop.QueryAsync(Typed);
@@ -147,7 +166,21 @@ public sealed class QueryTests : IAsyncLifetime
 
         async Task SetFormatAsync(int format)
         {
-            await _cluster.Service<CatalogCache>(0).UpdateAsync(view => [MetaChange.Put(MetaRows.NodeKey(view.Members.Last().Name), view.Members.Last() with { RecordFormat = format })], Token);
+            await _cluster
+                .Service<CatalogCache>(0)
+                .UpdateAsync(
+                    view =>
+                        [
+                            MetaChange.Put(
+                                MetaRows.NodeKey(view.Members.Last().Name),
+                                view.Members.Last() with
+                                {
+                                    RecordFormat = format,
+                                }
+                            ),
+                        ],
+                    Token
+                );
             for (var node = 0; node < 3; node++)
                 await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
         }
@@ -159,7 +192,11 @@ public sealed class QueryTests : IAsyncLifetime
         const string Active = "{'path':'$.active','eq':null}";
         var shop = new Shop(_cluster, _cluster.Nodes[0], "default");
         await shop.PutAsync(Enumerable.Range(1, 1_500));
-        await shop.SendAsync("PUT /v1/keyspaces/default/indexes/active", 201, "{'prefix':'o/','fields':[{'path':'$.active'}]}");
+        await shop.SendAsync(
+            "PUT /v1/keyspaces/default/indexes/active",
+            201,
+            "{'prefix':'o/','fields':[{'path':'$.active'}]}"
+        );
         await shop.CreateIndexAsync();
         await _cluster.UntilAsync(async () => await WayAsync("o/", Active) == "active 1500");
 
@@ -200,7 +237,11 @@ public sealed class QueryTests : IAsyncLifetime
             await _shop.PutAsync(totals);
         }
 
-        Assert.Contains(Shop.Index.Replace('\'', '"'), Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"), StringComparison.Ordinal);
+        Assert.Contains(
+            Shop.Index.Replace('\'', '"'),
+            Text(await _shop.QueryAsync(Shop.Ordered, 400), "detail"),
+            StringComparison.Ordinal
+        );
         await CountAsync();
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, 0);

@@ -64,7 +64,8 @@ internal sealed class Shop(GrainDbCluster cluster, ClusterNode node, string keys
         );
 
     /// <summary>The count of each page of <see cref="Filtered"/>.</summary>
-    public async Task<List<int>> CountPagesAsync() => (await PagesAsync("")).ConvertAll(page => page.GetProperty("count").GetInt32());
+    public async Task<List<int>> CountPagesAsync() =>
+        (await PagesAsync("")).ConvertAll(page => page.GetProperty("count").GetInt32());
 
     public async Task<List<JsonElement>> PagesAsync(string members)
     {

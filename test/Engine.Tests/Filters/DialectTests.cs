@@ -24,7 +24,11 @@ public sealed class DialectTests
     [Theory]
     [InlineData("{'path':'$[\\'a.b\\'][0][\\'\\']','eq':1}", "{'a.b':[{'':1}]}", "{'a':{'b':[{'':1}]}}")]
     [InlineData("{'path':'$.é[\\'k\\']','read':{'ignoreCase':true},'eq':1}", "{'É':{'k':1}}", "{'é':{'K':1}}")]
-    [InlineData("{'path':'$.a.n','read':{'refs':true},'eq':1}", "{'b':[{'n':1,'$id':'2'}],'a':{ '$ref':'2'}}", "{'a':{'$ref':'2'}}")]
+    [InlineData(
+        "{'path':'$.a.n','read':{'refs':true},'eq':1}",
+        "{'b':[{'n':1,'$id':'2'}],'a':{ '$ref':'2'}}",
+        "{'a':{'$ref':'2'}}"
+    )]
     [InlineData("{'path':'$','as':'pairs','any':{'path':'$[1]','eq':1}}", "{'a':2,'b':1}", "[[0,1]]")]
     [InlineData("{'path':'$','as':'lowercase','eq':'σⱥ'}", "'ΣȺ'", "'ςȺ'")]
     public void A_condition_tells_two_values_apart(string where, string match, string other)
@@ -39,9 +43,11 @@ public sealed class DialectTests
     public void References_in_a_circle_are_followed_once()
     {
         var value = $"{{'$id':'1','a':[{string.Join(',', Enumerable.Repeat("{'$ref':'1'}", 2000))}]}}";
-        var where = Enumerable.Range(0, 12).Aggregate(
-            "{'path':'$.a[*].n','read':{'refs':true},'eq':1}",
-            (inner, _) => $"{{'path':'$.a','read':{{'refs':true}},'any':{inner}}}");
+        var where = Enumerable
+            .Range(0, 12)
+            .Aggregate("{'path':'$.a[*].n','read':{'refs':true},'eq':1}", (inner, _) =>
+                $"{{'path':'$.a','read':{{'refs':true}},'any':{inner}}}"
+            );
 
         Assert.False(new QueryParser().ReadCondition(Bytes(where)).Holds(Bytes(value)));
     }
@@ -50,12 +56,19 @@ public sealed class DialectTests
     [Fact]
     public void Letters_have_the_case_and_the_white_space_of_dotnet()
     {
-        var letters = Enumerable.Range(0, Effort.Of(0x2200, 0x20000)).Where(Rune.IsValid).Select(char.ConvertFromUtf32).ToList();
+        var letters = Enumerable
+            .Range(0, Effort.Of(0x2200, 0x20000))
+            .Where(Rune.IsValid)
+            .Select(char.ConvertFromUtf32)
+            .ToList();
         var buffer = new byte[4];
         foreach (var letter in letters)
         {
             var bytes = Encoding.UTF8.GetBytes(letter);
-            Assert.Equal(letter.ToLowerInvariant(), Encoding.UTF8.GetString(buffer, 0, Letters.Lower(bytes, folds: false, buffer)));
+            Assert.Equal(
+                letter.ToLowerInvariant(),
+                Encoding.UTF8.GetString(buffer, 0, Letters.Lower(bytes, folds: false, buffer))
+            );
             Assert.Equal(letter, Fold(letter), StringComparer.OrdinalIgnoreCase);
             Assert.Equal(string.IsNullOrWhiteSpace(letter), Letters.Trim(bytes).IsEmpty);
         }

@@ -45,14 +45,21 @@ public sealed class FilterTests
                     )
                 )
                 {
-                    var found = plan.Lanes.SelectMany(lanes => wanted
-                        .Select(key => (Key: key, Position: plan.PositionOf(Bytes(key), documents[key])))
-                        .Where(row => plan.Index.Layout.EntriesOf(Bytes(row.Key), documents[row.Key], plan.NeedsWideIndex).Any(entry => lanes.Exists(lane => Gives(lane, entry, row.Position))))
-                        .OrderBy(row => row.Position, ByteOrder.Instance)
-                        .Select(row => row.Key));
+                    var found = plan.Lanes.SelectMany(lanes =>
+                        wanted
+                            .Select(key => (Key: key, Position: plan.PositionOf(Bytes(key), documents[key])))
+                            .Where(row =>
+                                plan.Index.Layout.EntriesOf(Bytes(row.Key), documents[row.Key], plan.NeedsWideIndex)
+                                    .Any(entry => lanes.Exists(lane => Gives(lane, entry, row.Position)))
+                            )
+                            .OrderBy(row => row.Position, ByteOrder.Instance)
+                            .Select(row => row.Key)
+                    );
                     if (plan.IsOrdered)
                         Assert.Equal(
-                            QueryModel.Sort(JsonElement.Parse(query.Request.OrderBy), wanted, key => JsonElement.Parse(documents[key])),
+                            QueryModel.Sort(JsonElement.Parse(query.Request.OrderBy), wanted, key =>
+                                JsonElement.Parse(documents[key])
+                            ),
                             query.Order[0].IsDescending ? found.Reverse() : found
                         );
                     else
@@ -71,7 +78,8 @@ public sealed class FilterTests
         foreach (var random in Seeds)
         {
             var draw = new RandomQueries(random);
-            var inner = draw.Condition(depth: 2).Replace("\"ignoreCase", "\"refs\":true,\"ignoreCase", StringComparison.Ordinal);
+            var inner = draw.Condition(depth: 2)
+                .Replace("\"ignoreCase", "\"refs\":true,\"ignoreCase", StringComparison.Ordinal);
             var always = new QueryParser().ReadCondition(Bytes($$"""{"or":[{{inner}},{"not":{{inner}}}]}"""));
             for (var count = 0; count < 50; count++)
             {
@@ -145,9 +153,15 @@ public sealed class FilterTests
     [InlineData("[1]", false, "07")]
     [InlineData("\"1970-01-01t00:59:60.00000009+00:59\"", true, "050A5FF37BE4168600")]
     public void Sort_keys_keep_their_format(string json, bool isTime, string hex) =>
-        Assert.Equal(hex, Convert.ToHexString(SortKey.Of(Bytes(json), isTime ? Reading.Time : Reading.Value, QueryLimits.EntryFieldLength)));
+        Assert.Equal(
+            hex,
+            Convert.ToHexString(
+                SortKey.Of(Bytes(json), isTime ? Reading.Time : Reading.Value, QueryLimits.EntryFieldLength)
+            )
+        );
 
-    private static bool Gives(EntryLane lane, byte[] entry, byte[] position) => !lane.Entries.Within(new(entry, [.. entry, 0])).IsEmpty && lane.PositionOf(entry).SequenceEqual(position);
+    private static bool Gives(EntryLane lane, byte[] entry, byte[] position) =>
+        !lane.Entries.Within(new(entry, [.. entry, 0])).IsEmpty && lane.PositionOf(entry).SequenceEqual(position);
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

@@ -31,7 +31,14 @@ public sealed record EarlierAddress(string? Country);
 public sealed record EarlierPosition(string Sku);
 
 /// <summary>It has fewer members, and stores <see cref="Named"/> as a number.</summary>
-public sealed record EarlierPurchase(string? Customer, Stage Named, DateTimeOffset Placed, List<EarlierPosition> Lines, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EarlierAddress? Address, bool IsOpen = true);
+public sealed record EarlierPurchase(
+    string? Customer,
+    Stage Named,
+    DateTimeOffset Placed,
+    List<EarlierPosition> Lines,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EarlierAddress? Address,
+    bool IsOpen = true
+);
 
 /// <summary>Has a member for each trap of a serializer. It is not sealed, so it gets our converter.</summary>
 [GenerateSerializer]

@@ -24,7 +24,15 @@ internal sealed class RandomPurchases(Random random)
             Tags = [.. Enumerable.Range(0, Number()).Select(_ => Text())],
             Lines = Several(() => Any(shared)).ToList(),
             Gift = Any(shared[0], null),
-            Address = Any(new Address { Country = Any(Text(), null), IsChecked = Any(true, false), Floor = Number() }, null),
+            Address = Any(
+                new Address
+                {
+                    Country = Any(Text(), null),
+                    IsChecked = Any(true, false),
+                    Floor = Number(),
+                },
+                null
+            ),
             Roles = [.. Several(Text)],
             Stock = Several(Text).Distinct().ToDictionary(key => key, _ => Any(shared)),
             Grid = [.. Several(() => Several(Number))],
@@ -33,18 +41,32 @@ internal sealed class RandomPurchases(Random random)
     }
 
     public EarlierPurchase NextEarlier() =>
-        new(Any(Text(), null), (Stage)Number(), Time(), [.. Several(() => new EarlierPosition(Text()))], Any(new EarlierAddress(Any(Text(), null)), null));
+        new(
+            Any(Text(), null),
+            (Stage)Number(),
+            Time(),
+            [.. Several(() => new EarlierPosition(Text()))],
+            Any(new EarlierAddress(Any(Text(), null)), null)
+        );
 
     /// <summary>Each round has every kind of comparison, and some random trees of them.</summary>
-    public IEnumerable<(Expression<Func<Purchase, bool>> Condition, Func<Purchase, bool> Holds)> Conditions(int rounds) =>
-        Enumerable.Range(0, rounds)
-            .SelectMany(_ => Comparisons().Select(Leaf).Concat(Enumerable.Range(0, 2 * rounds).Select(_ => Part(depth: 2))))
+    public IEnumerable<(Expression<Func<Purchase, bool>> Condition, Func<Purchase, bool> Holds)> Conditions(
+        int rounds
+    ) =>
+        Enumerable
+            .Range(0, rounds)
+            .SelectMany(_ =>
+                Comparisons().Select(Leaf).Concat(Enumerable.Range(0, 2 * rounds).Select(_ => Part(depth: 2)))
+            )
             .Select(each => (Expression.Lambda<Func<Purchase, bool>>(each.Body, Root), each.Holds));
 
     /// <summary>Where one of these comparisons meets null or a missing item, <c>?.</c> would make it false.</summary>
     private static Drawn Leaf(Expression<Func<Purchase, bool>> comparison)
     {
-        var guarded = Expression.TryCatch(comparison.Body, Expression.Catch(typeof(SystemException), Expression.Constant(false)));
+        var guarded = Expression.TryCatch(
+            comparison.Body,
+            Expression.Catch(typeof(SystemException), Expression.Constant(false))
+        );
         return new(new SameRoot().Visit(comparison.Body), comparison.Update(guarded, comparison.Parameters).Compile());
     }
 
@@ -68,7 +90,8 @@ internal sealed class RandomPurchases(Random random)
         (string?[] texts, Stage[] stages, List<int> numbers) = ([text, maybe], [other.Stage], [number, Number()]);
         var anyCase = new HashSet<string?>(texts, StringComparer.OrdinalIgnoreCase);
         var how = Any(StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase);
-        return [
+        return
+        [
             p => p.Customer == maybe,
             p => text != p.Customer,
             p => maybe == null || (p.Customer != null && p.Customer.StartsWith(maybe, StringComparison.Ordinal)),

@@ -98,16 +98,28 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         var page = await Query.Where(condition).PageAsync(1000, null, Token);
         var wanted = Enumerable.Range(0, Values.Count).Where(number => holds(Values[number])).ToList();
         List<int> found = [.. NumbersOf((IEnumerable<object>)page.Items).Order()];
-        Assert.True(wanted.SequenceEqual(found), $"{typeof(T)}: {condition} finds {string.Join(' ', found)}, not {string.Join(' ', wanted)}");
+        Assert.True(
+            wanted.SequenceEqual(found),
+            $"{typeof(T)}: {condition} finds {string.Join(' ', found)}, not {string.Join(' ', wanted)}"
+        );
         return page.Index is not null;
     }
 
-    public async Task CheckOrderAsync<TFirst, TSecond>(Expression<Func<T, TFirst>> first, Expression<Func<T, TSecond>> second)
+    public async Task CheckOrderAsync<TFirst, TSecond>(
+        Expression<Func<T, TFirst>> first,
+        Expression<Func<T, TSecond>> second
+    )
     {
         var (one, two) = (first.Compile(), second.Compile());
         var numbers = Enumerable.Range(0, Values.Count);
-        await CheckPagesAsync(numbers.OrderBy(each => one(Values[each])).ThenBy(each => two(Values[each])), Query.OrderBy(first).ThenBy(second));
-        await CheckPagesAsync(numbers.Reverse().OrderBy(each => one(Values[each])).ThenByDescending(each => two(Values[each])), Query.OrderBy(first).ThenByDescending(second));
+        await CheckPagesAsync(
+            numbers.OrderBy(each => one(Values[each])).ThenBy(each => two(Values[each])),
+            Query.OrderBy(first).ThenBy(second)
+        );
+        await CheckPagesAsync(
+            numbers.Reverse().OrderBy(each => one(Values[each])).ThenByDescending(each => two(Values[each])),
+            Query.OrderBy(first).ThenByDescending(second)
+        );
     }
 
     public async Task CheckGroupsAsync<TKey>(Expression<Func<T, TKey>> key, Expression<Func<T, decimal?>> number)
@@ -117,7 +129,9 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         IReadOnlyDictionary<TKey, decimal> sums = await Query.SumByAsync(key, number, Token);
 
         Assert.Equal((wanted.Count, wanted.Count), (counts.Count, sums.Count));
-        Assert.All(wanted, group => Assert.Equal((group.LongCount(), group.Sum() ?? 0), (counts[group.Key], sums[group.Key])));
+        Assert.All(wanted, group =>
+            Assert.Equal((group.LongCount(), group.Sum() ?? 0), (counts[group.Key], sums[group.Key]))
+        );
         Assert.Equal(sums.Values.Sum(), (decimal)await Query.SumAsync(number, Token));
     }
 
@@ -129,12 +143,16 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
     }
 
     private static IEnumerable<int> NumbersOf(IEnumerable<object> items) =>
-        items.Select(item => item switch
-        {
-            StoredState<T> state => state.Id.ToString(),
-            Entry<T> entry => entry.Key.ToString(),
-            _ => ((LocalEntry<T>)item).Key,
-        }).Select(name => int.Parse(name[^3..]));
+        items
+            .Select(item =>
+                item switch
+                {
+                    StoredState<T> state => state.Id.ToString(),
+                    Entry<T> entry => entry.Key.ToString(),
+                    _ => ((LocalEntry<T>)item).Key,
+                }
+            )
+            .Select(name => int.Parse(name[^3..]));
 
     private static async Task CheckPagesAsync(IEnumerable<int> wanted, dynamic query)
     {
@@ -148,7 +166,8 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         Assert.Equal(wanted, found);
     }
 
-    private async Task ReadBackAsync() => Values.Add((await Local.GetAsync($"{_name}{Values.Count:000}", cancellationToken: Token))!.Value);
+    private async Task ReadBackAsync() =>
+        Values.Add((await Local.GetAsync($"{_name}{Values.Count:000}", cancellationToken: Token))!.Value);
 
     private LocalKeyspace<TValue> LocalOf<TValue>()
     {
@@ -164,12 +183,16 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         if (form == Form.SystemJson)
         {
             var options = new SystemTextJsonGrainStorageSerializerOptions();
-            ActivatorUtilities.CreateInstance<SystemTextJsonSerializerOptionsConfigure>(hosts[Way]).PostConfigure(name: null, options);
+            ActivatorUtilities
+                .CreateInstance<SystemTextJsonSerializerOptionsConfigure>(hosts[Way])
+                .PostConfigure(name: null, options);
             return new SystemTextJsonGrainStorageSerializer(Options.Create(options));
         }
 
         var settings = OrleansJsonSerializerSettings.GetDefaultSerializerSettings(hosts[Way]);
         settings.SerializationBinder = null;
-        return new JsonGrainStorageSerializer(new(Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings })));
+        return new JsonGrainStorageSerializer(
+            new(Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings }))
+        );
     }
 }

@@ -14,7 +14,8 @@ public sealed class TranslationTests(Hosts hosts)
     public static TheoryData<Form> FormsOfAnyClass => [Form.Reflected, Form.Newtonsoft, Form.SystemJson];
 
     [Fact]
-    public Task Random_lambdas_over_the_states_of_grains() => Random_lambdas_over_random_values_of_two_forms_of_a_class(Form.Newtonsoft);
+    public Task Random_lambdas_over_the_states_of_grains() =>
+        Random_lambdas_over_random_values_of_two_forms_of_a_class(Form.Newtonsoft);
 
     [LongTheory, MemberData(nameof(Forms))]
     public async Task Random_lambdas_over_random_values_of_two_forms_of_a_class(Form form)
@@ -82,7 +83,12 @@ public sealed class TranslationTests(Hosts hosts)
             where TItems : IEnumerable<string>
         {
             await using var shelf = new Shelf<Holder<TItems>>(hosts, form);
-            await shelf.PutAsync<Holder<TItems>>(new(create([])), new(create(["a"])), new(create(["b", "a"])), new(create(["b"])));
+            await shelf.PutAsync<Holder<TItems>>(
+                new(create([])),
+                new(create(["a"])),
+                new(create(["b", "a"])),
+                new(create(["b"]))
+            );
             await shelf.CheckAsync(each => each.Items.Count() == 1);
             await shelf.CheckAsync(each => each.Items.All(item => item == "b"));
             await shelf.CheckAsync(each => each.Items.Contains("a"));
@@ -96,7 +102,15 @@ public sealed class TranslationTests(Hosts hosts)
     {
         await using var shelf = new Shelf<Member>(hosts, form);
         await shelf.PutJsonAsync("""{"Name":"a","Plan":{"Name":"a"},"Tags":["Ada"],"Days":{"Sent":1}}""");
-        await shelf.PutAsync(new Member { Name = "b", Plan = new("a") { Seats = 1 }, IsActive = false, Ceiling = 1 });
+        await shelf.PutAsync(
+            new Member
+            {
+                Name = "b",
+                Plan = new("a") { Seats = 1 },
+                IsActive = false,
+                Ceiling = 1,
+            }
+        );
 
         await shelf.CheckAsync(each => each.IsActive);
         await shelf.CheckAsync(each => each.Plan!.Seats == 5);
@@ -124,7 +138,11 @@ public sealed class TranslationTests(Hosts hosts)
     {
         await using var shelf = new Shelf<Visit>(hosts, Form.Newtonsoft);
         var day = new DateTime(2030, 1, 31, 0, 0, 0, DateTimeKind.Utc);
-        await shelf.PutAsync(new Visit(day, day), new Visit(day.AddDays(1), day.AddDays(1)), new Visit(default, default));
+        await shelf.PutAsync(
+            new Visit(day, day),
+            new Visit(day.AddDays(1), day.AddDays(1)),
+            new Visit(default, default)
+        );
 
         foreach (var time in (DateTime[])[day, day.AddMilliseconds(500), day.AddHours(12), day.AddYears(-99), default])
         {
@@ -140,7 +158,12 @@ public sealed class TranslationTests(Hosts hosts)
     public async Task Grains_compare_by_their_ids(Form form)
     {
         await using var shelf = new Shelf<Owned>(hosts, form);
-        IGrain[] grains = [hosts.Grain<INoteGrain>(Way.OwnNode, "a"), hosts.Grain<INoteGrain>(Way.OwnNode, "b"), hosts.Grain<IPage>(Way.OwnNode, "a")];
+        IGrain[] grains =
+        [
+            hosts.Grain<INoteGrain>(Way.OwnNode, "a"),
+            hosts.Grain<INoteGrain>(Way.OwnNode, "b"),
+            hosts.Grain<IPage>(Way.OwnNode, "a"),
+        ];
         var ids = Array.ConvertAll(grains, grain => grain.GetGrainId());
         await shelf.PutAsync(grains.Zip(ids, (grain, id) => new Owned(grain, id)).Append(new(Owner: null, ids[1])));
         await shelf.IndexAsync(each => each.Owner);

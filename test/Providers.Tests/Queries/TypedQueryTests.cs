@@ -113,10 +113,20 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
         await RefusedAsync("as TransactionalStateRecord<Note> in", () => states.Query<IPage, Note>("page"));
         await RefusedAsync("in the storage 'Default'", () => others.Query<INoteGrain, Note>("note"));
         await RefusedAsync("Their Note is 'note'", () => states.Query<INoteGrain, Note>("ntoe"));
-        Assert.Equal(0, await states.Query<IPage, TransactionalStateRecord<Note>>("page").Where(each => each.CommittedState.Text == _name).CountAsync(Token));
+        Assert.Equal(
+            0,
+            await states
+                .Query<IPage, TransactionalStateRecord<Note>>("page")
+                .Where(each => each.CommittedState.Text == _name)
+                .CountAsync(Token)
+        );
 
         static async Task RefusedAsync(string advice, Func<StateQuery<Note>> query) =>
-            Assert.Contains(advice, (await Assert.ThrowsAsync<ArgumentException>(() => query().CountAsync(Token))).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                advice,
+                (await Assert.ThrowsAsync<ArgumentException>(() => query().CountAsync(Token))).Message,
+                StringComparison.Ordinal
+            );
     }
 
     [Fact]

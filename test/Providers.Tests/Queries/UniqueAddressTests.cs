@@ -22,7 +22,10 @@ public sealed class UniqueAddressTests(Hosts hosts)
 
             var wanted = users.Query("users/").Select(each => $"{ClaimOf(each.Value)} {each.Key}");
             var claims = owners.ScanAsync(KeyRange.Prefix("emails/")).Select(each => $"{each.Key} users/{each.Value}");
-            Assert.Equal(await wanted.Order(StringComparer.Ordinal).ToListAsync(Token), await claims.ToListAsync(Token));
+            Assert.Equal(
+                await wanted.Order(StringComparer.Ordinal).ToListAsync(Token),
+                await claims.ToListAsync(Token)
+            );
         }
 
         await Task.WhenAll(ids.Select(id => SaveAsync(id, user: null)));
@@ -57,7 +60,10 @@ public sealed class UniqueAddressTests(Hosts hosts)
 
         Assert.Contains(recipe, TextOf("test/Providers.Tests/Queries/UniqueAddressTests.cs"), StringComparison.Ordinal);
 
-        static string TextOf(string path) => string.Concat(File.ReadAllText(Path.Combine(Repository.Root, path)).Where(each => !char.IsWhiteSpace(each)));
+        static string TextOf(string path) =>
+            string.Concat(
+                File.ReadAllText(Path.Combine(Repository.Root, path)).Where(each => !char.IsWhiteSpace(each))
+            );
     }
 
     public sealed record User(string Email);

@@ -68,8 +68,13 @@ internal sealed class QueriedKeys
         var isList = fields[0].Contains("[*]", StringComparison.Ordinal);
         var (isOrdered, dialect) = (_random.Next(2) == 0, Draw.Dialect());
         var isGrouped = !isOrdered && _random.Next(4) == 0;
-        string[] order = isList || _random.Next(4) == 0 ? [Draw.Field(isList: false), Draw.Field(isList: false)] : Draw.Any(fields, fields[^1..]);
-        var orderings = order.Select(each => $"{{{Draw.Vary(each, dialect)},\"descending\":{Draw.Any("true", "false")}}}");
+        string[] order =
+            isList || _random.Next(4) == 0
+                ? [Draw.Field(isList: false), Draw.Field(isList: false)]
+                : Draw.Any(fields, fields[^1..]);
+        var orderings = order.Select(each =>
+            $"{{{Draw.Vary(each, dialect)},\"descending\":{Draw.Any("true", "false")}}}"
+        );
         var parts = fields
             .Select((each, place) => Compare(each, isEqual: place < fields.Length - 1 || isList))
             .SkipLast(Draw.Any(0, 0, 1))

@@ -106,7 +106,14 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
         var documents = rows.ConvertAll(row => JsonElement.Parse(row.Value.Span));
         cluster.Expect(
             groups.Sum(parts => parts.Sum(part => part.Count)) == rows.Count
-                && groups.All(parts => QueryModel.TotalsOf(answer.Query, parts.Key, documents) == new Totals(parts.Sum(part => part.Count), parts.Sum(part => part.Sum), parts.Sum(part => part.Skipped))),
+                && groups.All(parts =>
+                    QueryModel.TotalsOf(answer.Query, parts.Key, documents)
+                    == new Totals(
+                        parts.Sum(part => part.Count),
+                        parts.Sum(part => part.Sum),
+                        parts.Sum(part => part.Skipped)
+                    )
+                ),
             $"{name} has other entries in its groups than the model"
         );
     }

@@ -29,7 +29,8 @@ internal static class QueryModel
         where.TryGetProperty("and", out var all) ? all.EnumerateArray().All(each => Holds(each, document))
         : where.TryGetProperty("or", out var any) ? any.EnumerateArray().Any(each => Holds(each, document))
         : where.TryGetProperty("not", out var negated) ? !Holds(negated, document)
-        : where.TryGetProperty("any", out var inner) ? ElementsOf(ValuesOf(where, document).Single()).Any(each => Holds(inner, each))
+        : where.TryGetProperty("any", out var inner)
+            ? ElementsOf(ValuesOf(where, document).Single()).Any(each => Holds(inner, each))
         : ValuesOf(where, document)
             .DistinctBy(value => value.GetRawText())
             .Any(value => where.EnumerateObject().All(test => Passes(where, value, test.Name, test.Value)));
@@ -40,11 +41,15 @@ internal static class QueryModel
         var fields = order.EnumerateArray().Reverse().ToList();
         var comparer = Comparer<Scalar>.Create((left, right) => left.Compare(right));
         return fields.Aggregate(Descends(fields[0]) ? rows.Reverse() : rows, (sorted, field) =>
-            Descends(field) ? sorted.OrderByDescending(row => KeyOf(field, row), comparer) : sorted.OrderBy(row => KeyOf(field, row), comparer));
+            Descends(field)
+                ? sorted.OrderByDescending(row => KeyOf(field, row), comparer)
+                : sorted.OrderBy(row => KeyOf(field, row), comparer)
+        );
 
         static bool Descends(JsonElement field) => field.GetProperty("descending").GetBoolean();
 
-        Scalar KeyOf(JsonElement field, T row) => Read(field, ValuesOf(field, documentOf(row)).Single(), QueryLimits.EntryFieldLength);
+        Scalar KeyOf(JsonElement field, T row) =>
+            Read(field, ValuesOf(field, documentOf(row)).Single(), QueryLimits.EntryFieldLength);
     }
 
     /// <summary>The figures of the documents in one group.</summary>
@@ -54,14 +59,20 @@ internal static class QueryModel
         var numbers = documents
             .Where(each => Passes(field, ValuesOf(field, each).Single(), "eq", JsonElement.Parse(group)))
             .Select(each => ValuesOf(summed, each).Single())
-            .Select(each => each.ValueKind == JsonValueKind.Number && each.TryGetDecimal(out var number) ? number : default(decimal?))
+            .Select(each =>
+                each.ValueKind == JsonValueKind.Number && each.TryGetDecimal(out var number)
+                    ? number
+                    : default(decimal?)
+            )
             .ToList();
         return new(numbers.Count, numbers.Sum() ?? 0, numbers.Count(each => each is null));
     }
 
-    private static string? ReadingOf(JsonElement field) => field.TryGetProperty("as", out var name) ? name.GetString() : null;
+    private static string? ReadingOf(JsonElement field) =>
+        field.TryGetProperty("as", out var name) ? name.GetString() : null;
 
-    private static JsonElement[] ElementsOf(JsonElement value) => value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [];
+    private static JsonElement[] ElementsOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? [.. value.EnumerateArray()] : [];
 
     private static bool Passes(JsonElement field, JsonElement found, string word, JsonElement given)
     {
@@ -94,17 +105,23 @@ internal static class QueryModel
         if (step == "*]")
             return ElementsOf(value).SelectMany(each => Follow(field, each, rest, depth));
         var isTyped = field.TryGetProperty("read", out var read);
-        var names = isTyped && read.GetProperty("ignoreCase").GetBoolean() ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        var names =
+            isTyped && read.GetProperty("ignoreCase").GetBoolean()
+                ? StringComparer.OrdinalIgnoreCase
+                : StringComparer.Ordinal;
         var hasOwner = value.ValueKind == (step.EndsWith(']') ? JsonValueKind.Array : JsonValueKind.Object);
-        var found = !hasOwner ? default
-            : step.EndsWith(']') ? ElementsOf(value).ElementAtOrDefault(int.Parse(step[..^1], CultureInfo.InvariantCulture))
+        var found =
+            !hasOwner ? default
+            : step.EndsWith(']')
+                ? ElementsOf(value).ElementAtOrDefault(int.Parse(step[..^1], CultureInfo.InvariantCulture))
             : value.EnumerateObject().LastOrDefault(member => names.Equals(member.Name, step)).Value;
         if (found.ValueKind != JsonValueKind.Undefined || rest.Contains("*]"))
             return Follow(field, found, rest, depth + 1);
         return
         [
             isTyped && !hasOwner ? Null
-            : isTyped && read.TryGetProperty("defaults", out var list) ? list.EnumerateArray().Skip(depth).FirstOrDefault(Null)
+            : isTyped && read.TryGetProperty("defaults", out var list)
+                ? list.EnumerateArray().Skip(depth).FirstOrDefault(Null)
             : field.TryGetProperty("default", out var given) ? given
             : Null,
         ];
@@ -121,7 +138,12 @@ internal static class QueryModel
     private static Scalar Read(JsonElement field, JsonElement value, int length, bool isOperand = false)
     {
         var text = value.ValueKind == JsonValueKind.String ? Regex.Unescape(value.GetRawText()[1..^1]) : "";
-        text = ReadingOf(field) switch { "caseless" => text.ToLowerInvariant(), "trimmed" when !isOperand => text.Trim(), _ => text };
+        text = ReadingOf(field) switch
+        {
+            "caseless" => text.ToLowerInvariant(),
+            "trimmed" when !isOperand => text.Trim(),
+            _ => text,
+        };
         if (ReadingOf(field) == "time")
             return DateTimeOffset.TryParseExact(
                 text,

@@ -118,7 +118,8 @@ internal sealed class RandomQueries(Random random)
 
     private string Object(int depth) => $"{{{Any("", " ")}{Several(6, () => Member(depth - 1))}}}";
 
-    private string Member(int depth) => $"\"{Any("a", "b", "b", "\\u0061", "ab", "A", "B")}\"{Any(":", " : ")}{Value(depth)}";
+    private string Member(int depth) =>
+        $"\"{Any("a", "b", "b", "\\u0061", "ab", "A", "B")}\"{Any(":", " : ")}{Value(depth)}";
 
     private string Value(int depth) =>
         random.Next(depth < 0 ? 1 : 8) switch
