@@ -86,7 +86,7 @@ compare() { # loads...
         while read -ra words <&3; do
             if [ "$round" -gt 0 ]; then
                 "${words[@]}" "${SECS:-4}" >>"$scratch/result ${words[*]}"
-            elif [[ ${words[*]} =~ ^(filter|indexed_puts|load.*64|load.*small.1)$ ]]; then # their leaders can be different nodes
+            elif [[ ${words[*]} =~ ^(filter|indexed_puts|load.*64|load.*small.1)$ ]]; then # their leaders can differ
                 "${words[@]}" "${WARM:-15}" >/dev/null
             fi
         done 3< <(rotated "$round" "$@")

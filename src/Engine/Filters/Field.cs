@@ -8,7 +8,9 @@ namespace GrainDb.Engine.Filters;
 /// <param name="path">Its place.</param>
 /// <param name="reading">What it makes of the value there.</param>
 /// <param name="fallback">The JSON that stands for a missing value; empty for null.</param>
-/// <param name="fallbacks">In a typed dialect, the same for each step that can be missing; null for one for all.</param>
+/// <param name="fallbacks">
+/// In a typed dialect, the same for each step that can be missing; null for one for all.
+/// </param>
 internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, byte[][]? fallbacks)
 {
     private const int CountDigits = 10;
@@ -39,7 +41,9 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
         : found.Gap >= (fallbacks?.Length ?? path.Length) ? []
         : fallbacks?[found.Gap] ?? fallback;
 
-    /// <summary>A length at which no key is cut. A small letter can have three bytes where its capital has two.</summary>
+    /// <summary>
+    /// A length at which no key is cut. A small letter can have three bytes where its capital has two.
+    /// </summary>
     public int WholeLength(Finding found) => ValueOf(found).Length * 3 / 2;
 
     /// <summary>Writes the <see cref="SortKey"/> of what the path has found, and returns its length.</summary>

@@ -25,7 +25,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
     /// <summary>A step asks every range, so a build does not take one for each page.</summary>
     private static readonly TimeSpan BuildBetweenSteps = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A split or an election fails rounds for a moment. After this time, queries do not wait any more.</summary>
+    /// <summary>
+    /// A split or an election fails rounds for a moment. After this time, queries do not wait any more.
+    /// </summary>
     private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(2);
 
     private static readonly Backoff AfterFailures = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
@@ -187,7 +189,9 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
         return writer;
     }
 
-    /// <summary>Adds or widens a page of keys, and returns the pause after it. Each transaction ends at a key.</summary>
+    /// <summary>
+    /// Adds or widens a page of keys, and returns the pause after it. Each transaction ends at a key.
+    /// </summary>
     private async Task<TimeSpan> BuildAsync(EntryWriter writer, Timestamp done, CancellationToken stopping)
     {
         var row = writer.Row with { Done = done };

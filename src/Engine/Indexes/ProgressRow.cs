@@ -67,7 +67,9 @@ internal sealed record ProgressRow(Timestamp Done, Timestamp Doing, byte[]? Buil
     public bool IsWideAt(ReadOnlySpan<byte> routingKey) =>
         NarrowFrom is null || routingKey.SequenceCompareTo(NarrowFrom) < 0;
 
-    /// <summary>The row when its build, or after that its widening, has come to a routing key; null for the end.</summary>
+    /// <summary>
+    /// The row when its build, or after that its widening, has come to a routing key; null for the end.
+    /// </summary>
     public ProgressRow Reaching(byte[]? routingKey) =>
         Built is null ? this with { NarrowFrom = routingKey } : this with { Built = routingKey };
 

@@ -55,7 +55,9 @@ internal readonly record struct EntryInterval(byte[] Start, byte[] End)
         Within(isReverse ? this with { End = resumeKey } : this with { Start = resumeKey });
 }
 
-/// <summary>Entries whose positions in the answer are the entries themselves, with one head replaced by another.</summary>
+/// <summary>
+/// Entries whose positions in the answer are the entries themselves, with one head replaced by another.
+/// </summary>
 /// <param name="Positions">Those that are left to read.</param>
 /// <param name="StoredHead">All its entries begin so.</param>
 /// <param name="Head">All its positions begin so.</param>

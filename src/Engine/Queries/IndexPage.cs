@@ -186,11 +186,12 @@ internal sealed class IndexPage(
     private bool IsAsked(Entry entry) =>
         entry.Key.Span.StartsWith(_request.Prefix) && entry.Key.Span.EndsWith(_request.Suffix);
 
+    /// <summary>Only valid JSON has entries, so the value needs no validation.</summary>
     private void Examine(Entry entry, ScanItem? found)
     {
         if (
             found is not { } row
-            || !query.Where.Matches(row.ContentType, row.Value.Span)
+            || !query.Where.Holds(row.Value.Span)
             || !entry.Position.SequenceEqual(plan.PositionOf(row.Key.Span, row.Value.Span, pair.IsWide))
         )
             return;

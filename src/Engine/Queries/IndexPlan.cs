@@ -72,7 +72,9 @@ internal sealed class IndexPlan
     /// <inheritdoc cref="EntryFields.NeedsWideIndex"/>
     public bool NeedsWideIndex => _stored.NeedsWideIndex;
 
-    /// <summary>Whether a narrow index can lack all its matches, because their lists have objects around them.</summary>
+    /// <summary>
+    /// Whether a narrow index can lack all its matches, because their lists have objects around them.
+    /// </summary>
     public bool MissesWrappedLists =>
         Array.Exists(_stored.Fields, each =>
             each.FollowsRefs
@@ -105,7 +107,9 @@ internal sealed class IndexPlan
                 .DistinctBy(plan => plan.Index),
         ];
 
-    /// <summary>The position of a match. In a narrow index, a row that lacks its own entry stays where 0.4.0 had it.</summary>
+    /// <summary>
+    /// The position of a match. In a narrow index, a row that lacks its own entry stays where 0.4.0 had it.
+    /// </summary>
     public byte[] PositionOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isWide = true)
     {
         var document = new Document(value, _stored.Fields[0].FollowsRefs);
@@ -133,7 +137,9 @@ internal sealed class IndexPlan
             : [];
     }
 
-    /// <summary>Only the first field of an order can have another default than the index: a lane replaces a head.</summary>
+    /// <summary>
+    /// Only the first field of an order can have another default than the index: a lane replaces a head.
+    /// </summary>
     private bool HasOrder(Ordering[] order, int equal)
     {
         var leading = _stored.Fields.Length - order.Length;

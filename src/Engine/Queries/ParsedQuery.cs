@@ -13,7 +13,9 @@ namespace GrainDb.Engine.Queries;
 /// <summary>A query whose parts are valid.</summary>
 internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Ordering[] Order, bool IsOf040)
 {
-    /// <summary>What it wants of rows that come in no order. One position more tells where the next page begins.</summary>
+    /// <summary>
+    /// What it wants of rows that come in no order. One position more tells where the next page begins.
+    /// </summary>
     public ValueFilter Filter =>
         new(Request.Suffix, Request.Where, Request.CountOnly || Order is not [], MaxKeys)
         {
@@ -30,7 +32,9 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
 
     /// <param name="request">The query.</param>
-    /// <param name="hasOldNodes">If so, a query that 0.4.0 knows keeps its meaning, because any node can continue it.</param>
+    /// <param name="hasOldNodes">
+    /// If so, a query that 0.4.0 knows keeps its meaning, because any node can continue it.
+    /// </param>
     /// <exception cref="GrainDbException">It is wrong.</exception>
     public static ParsedQuery Of(QueryRequest request, bool hasOldNodes = false)
     {

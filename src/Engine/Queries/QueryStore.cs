@@ -11,7 +11,9 @@ using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Queries;
 
-/// <summary>Answers queries. Only a fresh view of the catalog can tell that a keyspace or an index is missing.</summary>
+/// <summary>
+/// Answers queries. Only a fresh view of the catalog can tell that a keyspace or an index is missing.
+/// </summary>
 internal sealed class QueryStore(IndexContext context, MetaRequests requests, IndexWaits waits) : IQueries
 {
     private static readonly Counter<long> Examined = ProcessMeter.Meter.CreateCounter<long>(

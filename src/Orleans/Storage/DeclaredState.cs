@@ -4,7 +4,9 @@ using Orleans.Providers;
 
 namespace GrainDb.Providers.Storage;
 
-/// <summary>A state that a grain's class declares. A query with another type or storage would misread or miss it.</summary>
+/// <summary>
+/// A state that a grain's class declares. A query with another type or storage would misread or miss it.
+/// </summary>
 internal sealed record DeclaredState(string Name, string Storage, Type Type, bool IsTransactional)
 {
     /// <summary>Transactions are another package of Orleans, so their types are known only by name.</summary>

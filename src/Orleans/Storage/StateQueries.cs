@@ -103,7 +103,9 @@ internal sealed class StateQueries(
             };
     }
 
-    /// <summary>Rows can have a former name. So a name is only wrong if none has it, and a like state has rows.</summary>
+    /// <summary>
+    /// Rows can have a former name. So a name is only wrong if none has it, and a like state has rows.
+    /// </summary>
     private async Task RefuseMisspeltAsync<TState>(
         GrainType type,
         string stateName,

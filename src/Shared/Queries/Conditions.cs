@@ -22,7 +22,9 @@ internal static class Conditions
         return parts is [JsonObject only] ? only : new() { [word] = new JsonArray(parts) };
     }
 
-    /// <summary>An <c>or</c> in which the <c>eq</c> of each field become an <c>in</c>, which can have far more.</summary>
+    /// <summary>
+    /// An <c>or</c> in which the <c>eq</c> of each field become an <c>in</c>, which can have far more.
+    /// </summary>
     public static JsonObject AnyOf(JsonObject[] conditions)
     {
         var (others, equal) = (new List<JsonObject>(), new List<(string Field, JsonNode? Value)>());

@@ -134,7 +134,7 @@ internal static class Expressions
                 MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } =>
                     $"use Any, All or an indexer, or {Instead}",
                 _ =>
-                    "it compares members with values, and has Equals, StartsWith, EndsWith, Contains, Any, All and Count; "
+                    "it compares members with values, and has Equals, StartsWith, Contains, Any, All and Count; "
                         + Instead,
             }
         );

@@ -104,7 +104,9 @@ internal sealed class QueryRun<TItem>(
             Sum = StoredPlaces.SumOf(number, shape).ToJsonString(),
         };
 
-    /// <summary>Two stored values can be read as one key. A value that gives no key of this type is in no group.</summary>
+    /// <summary>
+    /// Two stored values can be read as one key. A value that gives no key of this type is in no group.
+    /// </summary>
     private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(
         QueryText asked,
         LambdaExpression key,

@@ -14,7 +14,9 @@ internal sealed class QueryTranslator(StoredPlaces places)
     public static JsonObject ToCondition(LambdaExpression lambda, ValueShape? shape) =>
         new QueryTranslator(StoredPlaces.Of(lambda, shape)).Translate(lambda.Body);
 
-    /// <summary>For such a type, <c>==</c> asks whether both are one object, which after a read they never are.</summary>
+    /// <summary>
+    /// For such a type, <c>==</c> asks whether both are one object, which after a read they never are.
+    /// </summary>
     private static bool ComparesReferences(BinaryExpression comparison) =>
         comparison is { Method: null, Left.Type.IsValueType: false };
 

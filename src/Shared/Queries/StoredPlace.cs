@@ -231,7 +231,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         return json;
     }
 
-    /// <summary>An index serves any defaults, but its own best. One of a single step is the same for all queries.</summary>
+    /// <summary>
+    /// An index serves any defaults, but its own best. One of a single step is the same for all queries.
+    /// </summary>
     public JsonObject ToIndexField()
     {
         var json = (Reading == Lowercase ? this with { Reading = Caseless } : this).ToPlainField();

@@ -99,7 +99,9 @@ internal sealed record NamedMember(string Name, ValueShape Shape, Func<object, o
 /// <summary>The elements of a list, or the values of a dictionary with the type of its keys.</summary>
 internal sealed record StoredItems(ValueShape Values, Type? Keys);
 
-/// <summary>A part of another value: its count, a key of its items, or a part of its id. Only a count is read.</summary>
+/// <summary>
+/// A part of another value: its count, a key of its items, or a part of its id. Only a count is read.
+/// </summary>
 internal sealed class PartShape(Type type, Func<object, JsonNode?> write) : ValueShape(type)
 {
     public override JsonNode? Write(object value) => write(value);

@@ -208,7 +208,8 @@ public sealed class QueryTests : IAsyncLifetime
         async Task<string> WayAsync(string prefix, string conditions)
         {
             var page = await shop.QueryAsync($"'prefix':'{prefix}','count':true,'where':{{'and':[{conditions}]}}");
-            return $"{(page.TryGetProperty("index", out var index) ? index.GetString() : "")} {page.GetProperty("examined")}";
+            var name = page.TryGetProperty("index", out var index) ? index.GetString() : "";
+            return $"{name} {page.GetProperty("examined")}";
         }
     }
 

@@ -52,7 +52,9 @@ public sealed class DialectTests
         Assert.False(new QueryParser().ReadCondition(Bytes(where)).Holds(Bytes(value)));
     }
 
-    /// <summary>Stored entries depend on the tables. If a later .NET knows more letters, leave those out here.</summary>
+    /// <summary>
+    /// Stored entries depend on the tables. If a later .NET knows more letters, leave those out here.
+    /// </summary>
     [Fact]
     public void Letters_have_the_case_and_the_white_space_of_dotnet()
     {

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests.Queries;
 
-/// <summary>Pages, indexes and refusals of typed queries. <see cref="TranslationTests"/> has their conditions.</summary>
+/// <summary>
+/// Pages, indexes and refusals of typed queries. <see cref="TranslationTests"/> has their conditions.
+/// </summary>
 public sealed class TypedQueryTests(Hosts hosts) : IDisposable
 {
     private const int Values = 20;

@@ -11,8 +11,9 @@ import { button, card, empty, loaded, note, problem, text, to } from '../base/wi
 const PAGE_KEYS = 50;
 const MAX_NAME_LENGTH = 80;
 const OPERATORS = { '=': 'eq', '==': 'eq', '!=': 'ne', '<': 'lt', '<=': 'lte', '>': 'gt', '>=': 'gte' };
-const COMPARISON =
-    /((?:\["(?:[^"\\]|\\.)*"\]|\[\*\]|(?!\s\$)[^!<>="'~^*|&])+)([!<>=]=|[<>=])\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?:\s+and\s+|$)/gy;
+const TEXT = String.raw`"(?:[^"\\]|\\.)*"`;
+const PLACE = String.raw`(?:\[${TEXT}\]|\[\*\]|(?!\s\$)[^!<>="'~^*|&])+`;
+const COMPARISON = new RegExp(String.raw`(${PLACE})([!<>=]=|[<>=])\s*(${TEXT}|[^\s"]+)(?:\s+and\s+|$)`, 'gy');
 const HINT = 'A filter is like $.name = "ada" and $.total >= 100, or a condition as JSON. Text needs double quotes.';
 
 /** The condition as JSON, or null. It stays text, because JavaScript would round large numbers. */
