@@ -22,7 +22,8 @@ internal static class QueryNotes
             return "No match. None of these keys has a JSON value.";
         var found = PathsOf(JsonNode.Parse(where))
             .Distinct(StringComparer.Ordinal)
-            .Select(path => $"{Show(path, value.Bytes.Span)} at {path}").DefaultIfEmpty("no tested path");
+            .Select(path => $"{Show(path, value.Bytes.Span)} at {path}")
+            .DefaultIfEmpty("no tested path");
         return $"No match. The first value, {first.Key}, has {string.Join(", and ", found)}. "
             + "Types never convert: \"1\" is not 1. An import of CSV makes numbers only with --column-type.";
     }

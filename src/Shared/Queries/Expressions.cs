@@ -133,9 +133,8 @@ internal static class Expressions
                 { NodeType: ExpressionType.Convert } => "the conversion can change the value; convert the other side",
                 MethodCallExpression { Method.Name: "Count" or "First" or "FirstOrDefault" or "Single" or "Last" } =>
                     $"use Any, All or an indexer, or {Instead}",
-                _ =>
-                    "it compares members with values, and has Equals, StartsWith, Contains, Any, All and Count; "
-                        + Instead,
+                _ => "it compares members with values, and has Equals, StartsWith, Contains, Any, All and Count; "
+                    + Instead,
             }
         );
 

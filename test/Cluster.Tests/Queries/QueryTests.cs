@@ -6,6 +6,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Ring;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
 
 namespace GrainDb.Cluster.Tests.Queries;
@@ -166,21 +167,9 @@ public sealed class QueryTests : IAsyncLifetime
 
         async Task SetFormatAsync(int format)
         {
-            await _cluster
-                .Service<CatalogCache>(0)
-                .UpdateAsync(
-                    view =>
-                        [
-                            MetaChange.Put(
-                                MetaRows.NodeKey(view.Members.Last().Name),
-                                view.Members.Last() with
-                                {
-                                    RecordFormat = format,
-                                }
-                            ),
-                        ],
-                    Token
-                );
+            // A running node would correct its own row.
+            var row = _shop.View.Members.First() with { Name = "old", State = NodeState.Joining, RecordFormat = format };
+            await _cluster.Service<CatalogCache>(0).UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
             for (var node = 0; node < 3; node++)
                 await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
         }
