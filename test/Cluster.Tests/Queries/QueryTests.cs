@@ -168,8 +168,15 @@ public sealed class QueryTests : IAsyncLifetime
         async Task SetFormatAsync(int format)
         {
             // A running node would correct its own row.
-            var row = _shop.View.Members.First() with { Name = "old", State = NodeState.Joining, RecordFormat = format };
-            await _cluster.Service<CatalogCache>(0).UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
+            var row = _shop.View.Members.First() with
+            {
+                Name = "old",
+                State = NodeState.Joining,
+                RecordFormat = format,
+            };
+            await _cluster
+                .Service<CatalogCache>(0)
+                .UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
             for (var node = 0; node < 3; node++)
                 await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
         }
