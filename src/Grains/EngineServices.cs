@@ -1,14 +1,17 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wiring;
+using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Replicas;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
@@ -67,6 +70,13 @@ internal static class EngineServices
         services.Offer(node => node.Requests.Participant);
         services.Offer(node => node.Requests.LeaseRanges);
         services.Offer(node => node.Requests.OneRequest);
+        services.Offer(node => node.Partitions.View);
+        services.Offer(node => node.Partitions.Answers);
+        services.Offer(node => node.Partitions.Hints);
+        services.Offer(node => node.Partitions.Transport);
+        services.Offer(node => node.Partitions.Coordinator);
+        services.Offer(node => node.Partitions.Conflicts);
+        services.Offer(node => node.Partitions.Repair);
         services.Offer(node => node.Moves.Room);
         services.Offer(node => node.Moves.Sizes);
         services.Offer(node => node.Moves.Rules);
@@ -81,6 +91,7 @@ internal static class EngineServices
         services.Offer(node => node.Maintenance.Ranges);
         services.Offer<IKeyspaceCatalog>(node => node.Control.Keyspaces);
         services.Offer<IKeyValueStore>(node => node.Requests.Keys);
+        services.Offer<IEventualStore>(node => node.Partitions.Router);
         services.Offer<IChangeFeed>(node => node.Requests.Feeds);
         services.Offer<ILeaseStore>(node => node.Requests.Leases);
         services.Offer<ILeaseDirectory>(node => node.Requests.LeaseDirectory);
@@ -103,6 +114,7 @@ internal static class EngineServices
             Storage = provider.GetRequiredService<StorageOptions>(),
             Replication = provider.GetRequiredService<ReplicationOptions>(),
             Control = provider.GetRequiredService<ControlOptions>(),
+            Eventual = provider.GetRequiredService<EventualOptions>(),
             Time = provider.GetRequiredService<TimeProvider>(),
             DatabaseTime = provider.GetRequiredService<DatabaseTime>(),
             Clock = provider.GetRequiredService<HybridLogicalClock>(),
@@ -114,6 +126,7 @@ internal static class EngineServices
             Bounds = NodeBounds.Default,
             TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
+            EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
             CoordinatorsOf = regions => ActivatorUtilities.CreateInstance<CoordinatorRoutes>(provider, regions),
             Secrets = SecretNumbers.Next,
             OnTransactionAnswered = TransactionInstruments.Answered,

@@ -6,7 +6,6 @@ using GrainDb.Engine.Wal;
 using GrainDb.Grains.Access;
 using GrainDb.Grains.Backups;
 using GrainDb.Grains.Clocks;
-using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Failover;
 using GrainDb.Grains.Maintenance;
 using GrainDb.Grains.Meta;
@@ -95,7 +94,6 @@ public static class GrainDbNode
         services.AddSingleton<PlannedFailover>();
         services.AddSingleton<IClusterTopology, ClusterTopology>();
         services.AddTransactions();
-        services.AddEventual();
         services.AddSagas();
         services.AddBackups();
         services.AddSingleton<IFailover, RegionFailover>();
@@ -104,6 +102,7 @@ public static class GrainDbNode
         services.AddSingleton<ReplicaTransport>();
         services.AddSingleton<EnvelopeCarrier>();
         services.TryAddSingleton(ReplicationOptions.Default);
+        services.TryAddSingleton(EventualOptions.Default);
         services.TryAddSingleton(ControlOptions.Default);
         services.AddPart<ClockWatch>();
         services.AddPart<OldNodeWatch>();
@@ -115,7 +114,6 @@ public static class GrainDbNode
         services.AddPart<DescriptorWatch>();
         services.AddPart<MemoryWatch>();
         services.AddPart<RangeAvailability>();
-        services.AddPart<DamagedPartitions>();
         services.AddPart<DatabaseMembership>();
         return silo;
     }

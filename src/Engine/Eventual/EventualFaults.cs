@@ -31,6 +31,12 @@ internal static class EventualFaults
         RepairOneWay = new(),
         // A replica that left takes the others' epoch before it gives them what it has.
         LeaveInNewEpoch = new(),
+        // A replica that left is deleted without a last comparison.
+        DeleteWithoutDeparture = new(),
+        // Tombstones are forgotten while a replica that left still awaits that comparison.
+        ForgetBeforeHandOver = new(),
+        // The replica of a directory that has come back is replaced as if it were lost.
+        ReplaceOutdated = new(),
         // While a partition moves the levels are met among the members before only.
         SingleSet = new(),
         // A write at level local counts the replicas of other regions too.

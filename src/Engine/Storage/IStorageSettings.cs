@@ -11,6 +11,8 @@ internal interface IStorageSettings
 
     long MemoryBudgetBytes { get; }
 
+    long TransitBytes { get; }
+
     TimeSpan MaintenanceInterval { get; }
 
     TimeSpan ShortestCollectionInterval { get; }

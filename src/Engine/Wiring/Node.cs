@@ -10,8 +10,8 @@ using GrainDb.Engine.Storage;
 namespace GrainDb.Engine.Wiring;
 
 /// <summary>
-/// One node of the database. A silo and the simulator run this same class. The host opens the storage, starts the
-/// replicas and then the <see cref="Loops"/>, and passes the calls of clients and other nodes to the parts.
+/// One node of the database. A silo and the simulator run this same class. The host opens the storage and the
+/// hints, starts the replicas and then the <see cref="Loops"/>, and passes all calls to the parts.
 /// </summary>
 internal sealed class Node : IDisposable
 {
@@ -28,6 +28,7 @@ internal sealed class Node : IDisposable
         Reads = new(host.Nodes, Replicas.Strong, Control.View);
         Requests = new(host, Replicas, Control, Reads);
         Queries = new(host, Replicas, Control, Requests);
+        Partitions = new(host, Replicas, Control, Mail);
         Moves = new(host, Replicas, Control);
         Repairs = new(host, Replicas, Control, Requests);
         Maintenance = new(host, Replicas, Control);
@@ -64,6 +65,7 @@ internal sealed class Node : IDisposable
             ),
             Repairs.Fencing,
             .. Queries.Loops,
+            .. Partitions.Loops,
             .. Moves.Loops,
             .. Maintenance.Loops,
             .. jobs.Select(job => new JobDriver(job, host.Nodes, Control.Catalog, host.Control, host.Time, host.Logs)),
@@ -81,6 +83,8 @@ internal sealed class Node : IDisposable
     public RequestParts Requests { get; }
 
     public QueryParts Queries { get; }
+
+    public PartitionParts Partitions { get; }
 
     public MoveParts Moves { get; }
 

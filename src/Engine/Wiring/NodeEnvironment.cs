@@ -1,6 +1,8 @@
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
@@ -22,6 +24,8 @@ internal sealed record NodeEnvironment
 
     public required ControlOptions Control { get; init; }
 
+    public required EventualOptions Eventual { get; init; }
+
     public required NodeBounds Bounds { get; init; }
 
     /// <summary>The machine's own clocks and timers.</summary>
@@ -41,6 +45,8 @@ internal sealed record NodeEnvironment
     public required Func<RangeId, IReplicaTransport> TransportOf { get; init; }
 
     public required IEnvelopeCarrier Carrier { get; init; }
+
+    public required IEventualCarrier EventualCarrier { get; init; }
 
     /// <summary>Makes the way to the coordinators of interactive transactions, which the host keeps.</summary>
     public required Func<TransactionRegions, ICoordinators> CoordinatorsOf { get; init; }

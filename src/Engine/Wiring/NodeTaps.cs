@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Transactions;
 
 namespace GrainDb.Engine.Wiring;
@@ -22,6 +23,9 @@ internal sealed record NodeTaps
 
     /// <summary>The reports of leaders about unfinished transactions.</summary>
     public Func<ITransactionRecovery, ITransactionRecovery> Recovery { get; init; } = static part => part;
+
+    /// <summary>The bounds of the log of hints.</summary>
+    public Func<HintStoreOptions, HintStoreOptions> Hints { get; init; } = static part => part;
 
     /// <summary>The clock by which strong replicas and their leaders measure leases.</summary>
     public Func<TimeProvider, TimeProvider> ReplicaTime { get; init; } = static part => part;

@@ -1,9 +1,9 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
-using GrainDb.Grains.Eventual;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Storage;
 using EngineNode = GrainDb.Engine.Wiring.Node;
 
@@ -10,9 +11,10 @@ internal sealed class EngineLifecycle(EngineNode node) : ILifecycleParticipant<I
 {
     public void Participate(ISiloLifecycle observer)
     {
-        var storage = node.Replicas.Storage;
+        var (storage, hints) = (node.Replicas.Storage, node.Partitions.Hints);
         observer.Subscribe(nameof(NodeStorage), NodeStage.Storage, Step(storage.Open), Step(storage.Close));
         observer.Subscribe(nameof(ReplicaHost), NodeStage.Replicas, Step(node.StartReplicas), node.StopReplicasAsync);
+        observer.Subscribe(nameof(NodeHints), NodeStage.Replicas, _ => hints.TryOpenAsync(), _ => hints.StopAsync());
         observer.Subscribe(nameof(LeaderDrain), NodeStage.Drain, _ => Task.CompletedTask, node.Control.Drain.RunAsync);
         foreach (var loop in node.Loops)
             loop.Participate(observer);

@@ -48,6 +48,8 @@ public sealed class StorageOptions : IStorageSettings
     /// <summary>The memory for requests that are under way, beside <see cref="MemoryBudgetBytes"/>.</summary>
     internal long TransitBytes => MemoryBudgetBytes / 4;
 
+    long IStorageSettings.TransitBytes => TransitBytes;
+
     /// <summary>Every block of every run is checked once in this time.</summary>
     internal TimeSpan ScrubInterval { get; set; } = TimeSpan.FromDays(7);
 

@@ -1,10 +1,10 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
@@ -192,7 +192,7 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
         await _cluster.UntilAsync(async () =>
             (await StatusAsync()).Replicas.All(each => each.State != ReplicaState.Idle)
         );
-        foreach (var loop in Nodes.Select(_cluster.Service<DamagedPartitions>))
+        foreach (var loop in Nodes.Select(node => _cluster.Service<Engine.Wiring.Node>(node).Partitions.Damaged))
         {
             var rounds = loop.Rounds;
             await _cluster.UntilAsync(() => Task.FromResult(loop.Rounds > rounds + 2));

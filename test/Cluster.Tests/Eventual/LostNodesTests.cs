@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
-using GrainDb.Grains.Eventual;
+using GrainDb.Engine.Partitions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
@@ -29,12 +29,13 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
             new StorageOptions(),
             _network,
             buriesFast: true,
-            (_, services) => services.AddSingleton<ILogger<AntiEntropy>>(_repairs)
+            (_, services) => services.AddLogging(logs => logs.AddProvider(_repairs).AddFilter<RepairBytes>(typeof(AntiEntropy).FullName, LogLevel.Debug))
         );
 
     public async ValueTask DisposeAsync()
     {
         _network.Heal();
+        _repairs.Dispose();
         await _cluster.DisposeAsync();
         _directory.Dispose();
     }
@@ -233,13 +234,17 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
     /// Bytes that comparisons of this cluster moved, by its log. The metric also counts the other clusters of the
     /// process, whose nodes have the same names.
     /// </summary>
-    private sealed class RepairBytes : ILogger<AntiEntropy>
+    private sealed class RepairBytes : ILogger, ILoggerProvider
     {
         private const int Compared = 2106;
 
         private long _total;
 
         public long Total => Volatile.Read(ref _total);
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void Dispose() { }
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;

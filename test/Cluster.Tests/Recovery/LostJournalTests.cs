@@ -59,8 +59,7 @@ public sealed class LostJournalTests
         Assert.Contains(preview.Ranges, each => each.Range.Keyspace == "default");
         Assert.DoesNotContain(preview.Ranges, each => each.Range.Keyspace == "carts");
 
-        // The replica counts for reads after its repair, which nobody has to ask for.
-        await cluster.UntilAsync(async () => (await carts.GetAsync(0, "k")).Failure is null);
+        // The read waits for the repair, which nobody has to ask for.
         Assert.Equal(["v"], await carts.ValuesAsync(0, "k"));
 
         var id = (await recovery.RecoverAsync(request, preview.Plan, Token)).Id;

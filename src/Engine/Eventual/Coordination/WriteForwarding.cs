@@ -7,6 +7,7 @@ namespace GrainDb.Engine.Eventual;
 /// <summary>
 /// Passes a write to a replica that coordinates it. Only one replica may create the dot of a write. So another one is
 /// tried only if the previous one says that it certainly did nothing. Without an answer the outcome is unknown.
+/// A node applies these rules in the loop of its router. The instance stays for programs that use it.
 /// </summary>
 /// <param name="isReachable">Whether calling a node makes sense now.</param>
 /// <param name="put">Passes the write to a replica. Returns null if no answer came in time.</param>
@@ -15,9 +16,7 @@ public sealed class WriteForwarding(
     Func<ReplicaDescriptor, Task<EventualWriteResult?>> put
 )
 {
-    private static readonly EventualWriteResult NoReplica = EventualWriteResult.Failed(
-        Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written")
-    );
+    internal static readonly Failure NoReplica = Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written");
 
     /// <summary>Ignores the options; kept for programs that were compiled against it.</summary>
     [Obsolete("Use the constructor without options.")]
@@ -38,39 +37,26 @@ public sealed class WriteForwarding(
     public async Task<EventualWriteResult> RunAsync(PartitionConfiguration configuration, string node)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        var last = NoReplica;
-        foreach (var replica in Candidates(configuration.All, node))
+        var last = EventualWriteResult.Failed(NoReplica);
+        foreach (var replica in Candidates(configuration.All, node, isReachable))
         {
-            if (await put(replica) is { } result)
-            {
-                if (
-                    result.Failure
-                    is not {
-                        Code: ErrorCode.Unavailable
-                            or ErrorCode.Overloaded
-                            or ErrorCode.MemoryFull
-                            or ErrorCode.RangeMoved,
-                        Outcome: Outcome.NotApplied
-                    }
-                )
-                    return result;
-                last = last.Failure!.Code == ErrorCode.RangeMoved ? last : result;
-            }
-            else if (!EventualFaults.MintTwice)
-            {
-                return EventualWriteResult.Failed(
-                    Failure.Unknown(
-                        ErrorCode.OutcomeUnknown,
-                        $"node {replica.Node} did not answer; the write may have happened"
-                    )
-                );
-            }
+            var result = await put(replica) ?? EventualWriteResult.Failed(Unanswered(replica.Node));
+            if (!AllowsAnother(result.Failure))
+                return result;
+            last = last.Failure!.Code == ErrorCode.RangeMoved ? last : result;
         }
 
         return last;
     }
 
-    private IEnumerable<ReplicaDescriptor> Candidates(IReadOnlyList<ReplicaDescriptor> all, string node)
+    /// <summary>Whether certainly nothing happened, and another replica may do better.</summary>
+    internal static bool AllowsAnother(Failure? failure) =>
+        failure is { Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.MemoryFull or ErrorCode.RangeMoved, Outcome: Outcome.NotApplied };
+
+    internal static Failure Unanswered(string node) =>
+        Failure.Unknown(ErrorCode.OutcomeUnknown, $"node {node} did not answer; the write may have happened");
+
+    internal static IEnumerable<ReplicaDescriptor> Candidates(IReadOnlyList<ReplicaDescriptor> all, string node, Func<string, bool> isReachable)
     {
         for (var index = 0; index < all.Count; index++)
         {

@@ -1,15 +1,14 @@
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
-using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Eventual;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// The hints that this node keeps for replicas on other nodes: a log in <c>hints/</c> of its data directory, open as
@@ -18,13 +17,15 @@ namespace GrainDb.Grains.Eventual;
 /// newer program stays in its place for that program, and the node keeps no hints meanwhile.
 /// </summary>
 internal sealed class NodeHints(
-    NodeOptions node,
+    INodeSettings node,
+    INodes nodes,
     NodeStorage storage,
     MemoryGuard memory,
     HybridLogicalClock clock,
-    StorageOptions options,
+    IStorageSettings options,
+    Func<HintStoreOptions, HintStoreOptions> tap,
     ILogger<NodeHints> logger
-) : ILifecycleParticipant<ISiloLifecycle>
+)
 {
     private const string Folder = "hints";
 
@@ -40,14 +41,10 @@ internal sealed class NodeHints(
     /// <summary>The hints; null while the node cannot store any.</summary>
     public HintStore? Store => _store is { BrokenReason: null } store && clock.IsSettled ? store : null;
 
-    /// <summary>Opens before the silo joins, closes after the grains are gone.</summary>
-    public void Participate(ISiloLifecycle observer) =>
-        observer.Subscribe(nameof(NodeHints), NodeStage.Replicas, _ => TryOpenAsync(), _ => CloseAsync());
-
     public async Task<HintAnswer> StoreAsync(Hint hint)
     {
         var answer = Store is { } store ? await store.StoreAsync(hint) : Closed;
-        EventualInstruments.CountHint(node.Name, answer.Outcome == HintOutcome.Stored);
+        EventualInstruments.CountHint(nodes.Self, answer.Outcome == HintOutcome.Stored);
         return answer;
     }
 
@@ -108,7 +105,7 @@ internal sealed class NodeHints(
             }
         }
 
-        var fresh = Guid.NewGuid();
+        var fresh = nodes.NewId();
         var directory = Path.Combine(folder, fresh.ToString("N"));
         storage.Files.CreateDirectory(directory);
         storage.Files.SyncDirectory(folder);
@@ -117,29 +114,18 @@ internal sealed class NodeHints(
 
     private HintStore Open(string directory, Guid incarnation)
     {
-        var store = HintStore.Open(
-            new HintStoreOptions(
-                directory,
-                incarnation,
-                options.Wal with
-                {
-                    NeedsDirectory = true,
-                },
-                options.GroupCommit
-            )
-            {
-                Memory = memory,
-                MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
-            },
-            storage.Files,
-            clock,
-            PoolScheduler.Instance.Schedule
-        );
+        var wal = options.Wal with { NeedsDirectory = true };
+        var settings = new HintStoreOptions(directory, incarnation, wal, options.GroupCommit)
+        {
+            Memory = memory,
+            MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
+        };
+        var store = HintStore.Open(tap(settings), storage.Files, clock, nodes.Scheduler.Schedule);
         _current = Path.GetFileName(directory);
         return store;
     }
 
-    private async Task CloseAsync()
+    public async Task StopAsync()
     {
         HintStore? store;
         lock (_opening)

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>Decides when one partition's replica on this node is compared next. One comparison at a time.</summary>
 internal sealed class RepairSchedule

@@ -1,13 +1,13 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// Sets damaged eventual replicas aside, and <see cref="EventualReplacement"/> then replaces them. That takes a sound
@@ -15,13 +15,13 @@ namespace GrainDb.Grains.Eventual;
 /// stay where they are, because they may be the only copy.
 /// </summary>
 internal sealed class DamagedPartitions(
-    NodeOptions node,
+    INodes nodes,
     EventualHost host,
     EventualPartitions partitions,
     EventualTransport transport,
     ICatalog catalog,
     EventualOptions options,
-    StorageOptions storage,
+    IStorageSettings storage,
     NodeStorage files,
     TimeProvider time,
     ILogger<DamagedPartitions> logger
@@ -65,7 +65,7 @@ internal sealed class DamagedPartitions(
         NodeStorageLog.DamagedSetAside(Logger, range, files.AsidePathOf(range, replica));
 
     private List<GivenUpReplica> OwnConsents(CatalogSnapshot snapshot) =>
-        [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == node.Name).Distinct()];
+        [.. GivenUpReplica.In(snapshot).Where(consent => consent.Replica.Node == nodes.Self).Distinct()];
 
     private async Task GiveUpAsync(CatalogSnapshot snapshot, CancellationToken stopping)
     {

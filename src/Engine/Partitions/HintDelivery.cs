@@ -1,14 +1,15 @@
+using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
-using GrainDb.Engine.Routing;
-using GrainDb.Grains.Placement;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// Delivers this node's hints to replicas on live nodes, tells replicas when hints for them were lost, drops old hints,
@@ -19,15 +20,14 @@ internal sealed class HintDelivery(
     EventualTransport transport,
     EventualPartitions partitions,
     EventualInstruments instruments,
-    CatalogCache meta,
-    LiveNodes live,
+    ICatalog catalog,
+    INodes nodes,
     EventualOptions options,
     TimeProvider time,
     ILogger<HintDelivery> logger
 ) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan AgeingInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReopenInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Pause after a target did not take its hints.</summary>
@@ -47,9 +47,11 @@ internal sealed class HintDelivery(
         }
         catch (UnknownPartitionException)
         {
-            await ((Task)meta.RefreshAsync(stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await catalog.RefreshAsync(stopping).Quietly();
         }
     }
+
+    protected override Meter CreateMeter() => instruments.CreateMeter();
 
     protected override void LogFailure(Exception exception) => EventualHostLog.DeliveryFailed(Logger, exception);
 
@@ -62,9 +64,9 @@ internal sealed class HintDelivery(
             return;
         }
 
-        if (IsTime(ref _aged, AgeingInterval) && await store.AgeAsync() is > 0 and var expired)
+        if (IsTime(ref _aged, options.RoundInterval) && await store.AgeAsync() is > 0 and var expired)
             EventualHostLog.HintsExpired(Logger, expired);
-        if (meta.Current is { } snapshot)
+        if (catalog.Current is { } snapshot)
             await HandOffAsync(store, snapshot, stopping);
 
         // It comes last, because on a full disk it may fit only when the hints are delivered.
@@ -78,7 +80,7 @@ internal sealed class HintDelivery(
         var handoff = new Handoff(store, transport, ConfigurationOf, options, Time);
         foreach (
             var target in store.Targets.Where(target =>
-                live.Find(target.Node) is not null || snapshot.IsGone(target.Node)
+                nodes.IsUp(target.Node) || snapshot.IsGone(target.Node)
             )
         )
         {
@@ -108,7 +110,7 @@ internal sealed class HintDelivery(
         if (partitions.Find(partition) is { } found)
             return found.Configuration;
         return
-            meta.Current is { } snapshot
+            catalog.Current is { } snapshot
             && partition.Value < snapshot.Catalog.NextRangeId
             && snapshot.FindRange(partition) is null
             ? null

@@ -1,14 +1,13 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Ring;
-using GrainDb.Engine.Routing;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>A partition in one view of the catalog.</summary>
 /// <param name="Keyspace">Its keyspace.</param>
@@ -31,7 +30,7 @@ internal sealed record EventualPartition(
 }
 
 /// <summary>Partitions of active eventual keyspaces by this node's view of the catalog.</summary>
-internal sealed class EventualPartitions(NodeOptions node, CatalogCache meta)
+internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
 {
     /// <summary>
     /// Nodes of each region that have no replica and may keep hints for a partition: more than can be down while it
@@ -40,6 +39,13 @@ internal sealed class EventualPartitions(NodeOptions node, CatalogCache meta)
     private const int MaxFallbacks = 4;
 
     private volatile View? _view;
+
+    /// <inheritdoc cref="ICatalog.Current"/>
+    public CatalogSnapshot? Snapshot => catalog.Current;
+
+    /// <summary>The partition of a key; null if the view has no such keyspace.</summary>
+    public EventualPartition? Find(string keyspace, ReadOnlyMemory<byte> key) =>
+        Current() is { } view && view.Snapshot.FindActive(keyspace) is { } map ? view.Find(map.Find(map.RoutingKeyOf(key).Span).Id) : null;
 
     /// <summary>The partition with this id; null when there is none in the view.</summary>
     public EventualPartition? Find(RangeId partition) => Current()?.Find(partition);
@@ -64,11 +70,11 @@ internal sealed class EventualPartitions(NodeOptions node, CatalogCache meta)
 
     private View? Current()
     {
-        if (meta.Current is not { } snapshot)
+        if (catalog.Current is not { } snapshot)
             return null;
         if (_view is { } view && ReferenceEquals(view.Snapshot, snapshot))
             return view;
-        return _view = new View(snapshot, node.Name);
+        return _view = new View(snapshot, nodes.Self);
     }
 
     private sealed class View(CatalogSnapshot snapshot, string node)

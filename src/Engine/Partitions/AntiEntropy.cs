@@ -1,34 +1,26 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
-using GrainDb.Engine.Routing;
-using GrainDb.Engine.Time;
-using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// Brings this node's eventual replicas to agree with the others. Compares them soon after a node appeared or somebody
-/// asked, and from time to time when they changed; lets replicas forget deleted keys; replaces lost replicas
-/// (<see cref="EventualReplacement"/>). A few comparisons at a time, each at a bounded rate.
+/// asked, and from time to time when they changed. A few comparisons at a time, each at a bounded rate.
 /// </summary>
 internal sealed class AntiEntropy(
-    NodeOptions node,
+    INodes nodes,
     EventualHost host,
     EventualPartitions partitions,
     EventualTransport transport,
-    EventualReplacement replacement,
-    EventualDeparture departure,
+    TombstoneCollection tombstones,
     EventualInstruments instruments,
-    CatalogCache meta,
-    LiveNodes live,
     EventualOptions options,
-    HybridLogicalClock clock,
     TimeProvider time,
     ILogger<AntiEntropy> logger
 ) : BackgroundLoop(time, logger)
@@ -71,14 +63,13 @@ internal sealed class AntiEntropy(
 
     protected override TimeSpan Period => Round;
 
-    protected override async Task RoundAsync(CancellationToken stopping)
+    protected override Task RoundAsync(CancellationToken stopping)
     {
         RequestForArrivals();
         transport.TakeMissed().ForEach(partition => ScheduleOf(partition).NoteMissed());
         ForgetGone();
         Begin(stopping);
-        await replacement.ReplaceLostAsync(partition => ScheduleOf(partition).Request(), stopping);
-        await departure.LeaveAsync(stopping);
+        return Task.CompletedTask;
     }
 
     protected override void LogFailure(Exception exception) => EventualHostLog.RoundFailed(Logger, exception);
@@ -88,9 +79,9 @@ internal sealed class AntiEntropy(
     /// </summary>
     private void RequestForArrivals()
     {
-        if (meta.Current is null)
+        if (partitions.Snapshot is null)
             return;
-        var now = live.Names().ToHashSet(StringComparer.Ordinal);
+        var now = nodes.Health.Up.ToHashSet(StringComparer.Ordinal);
         var arrived = now.Except(_seen).ToHashSet(StringComparer.Ordinal);
         _seen = now;
         if (arrived.Count == 0)
@@ -100,11 +91,11 @@ internal sealed class AntiEntropy(
     }
 
     /// <summary>
-    /// Forgets deleted partitions. If this view is too old to know a partition, its grain reference is created again.
+    /// Forgets deleted partitions. If this view is too old to know a partition, the way to it is made again.
     /// </summary>
     private void ForgetGone()
     {
-        if (meta.Current is not { } snapshot)
+        if (partitions.Snapshot is not { } snapshot)
             return;
         foreach (
             var partition in _schedules.Keys.Where(partition =>
@@ -128,16 +119,16 @@ internal sealed class AntiEntropy(
             )
                 continue;
             var schedule = ScheduleOf(partition.Range.Id);
-            if (partition.Range.On(node.Name) is null)
+            if (partition.Range.On(nodes.Self) is null)
                 schedule.RequestNewcomer(
-                    partition.On(node.Name)!.Id,
+                    partition.On(nodes.Self)!.Id,
                     isIdle: host.FindOpen(partition.Range.Id) is null,
                     Time
                 );
             if (!schedule.TryBegin(host.FindOpen(partition.Range.Id), options, Time))
                 continue;
             Interlocked.Increment(ref RunningLike(partition));
-            _ = Task.Run(() => RepairAsync(partition, schedule, stopping), CancellationToken.None);
+            _ = nodes.Scheduler.RunAsync(() => RepairAsync(partition, schedule, stopping));
         }
     }
 
@@ -152,8 +143,8 @@ internal sealed class AntiEntropy(
                 again: !isDone && IsWhole(partition),
                 Time
             );
-            if (isDone)
-                await ForgetAsync(partition, schedule, stopping);
+            if (isDone && IsWhole(partition))
+                await tombstones.CollectIfDueAsync(partition, schedule, stopping);
         }
         catch (Exception exception)
         {
@@ -174,7 +165,7 @@ internal sealed class AntiEntropy(
         CancellationToken stopping
     )
     {
-        var (id, own) = (partition.Range.Id, partition.On(node.Name)!);
+        var (id, own) = (partition.Range.Id, partition.On(nodes.Self)!);
         if ((host.FindOpen(id) ?? await host.FindAsync(id, own.Id)) is not { } replica || replica.Id != own.Id)
             return false;
 
@@ -210,49 +201,11 @@ internal sealed class AntiEntropy(
         return true;
     }
 
-    /// <summary>
-    /// The partition's first replica leads the round, if all nodes are live: otherwise it would fail.
-    /// </summary>
-    private async Task ForgetAsync(EventualPartition partition, RepairSchedule schedule, CancellationToken stopping)
-    {
-        var notAfter = clock.Now().Add(-options.TombstoneAge);
-        if (
-            partition.Range.Replicas[0].Node != node.Name
-            || !IsWhole(partition)
-            || HasLeft(partition)
-            || host.FindOpen(partition.Range.Id) is not { } replica
-            || !schedule.MayRound(options, Time)
-            || !await replica.FetchAsync(() => replica.HasForgettable(notAfter))
-        )
-            return;
-        IReadOnlyList<string> keepers = partition.Keyspace.Sloppy
-            ? [.. meta.Current!.Members.Select(row => row.Name)]
-            : [];
-        var round = new TombstoneRound(
-            replica,
-            transport,
-            new PartitionRepair(replica, transport, options, Time),
-            partition.Configuration,
-            Guid.NewGuid()
-        );
-        var result = await round.RunAsync(notAfter, keepers, stopping);
-        if (round.Problem is { } problem)
-            EventualHostLog.NotForgotten(Logger, partition.Range.Id, problem);
-        if (result is not { } forgotten || (forgotten == 0 && round.Problem is not null))
-            return;
-        instruments.Forgot(forgotten);
-        EventualHostLog.Forgotten(Logger, partition.Range.Id, forgotten);
-    }
-
     private ref int RunningLike(EventualPartition partition) =>
         ref partition.Configuration.Regions is null ? ref _running : ref _runningMultiRegion;
 
     private bool IsWhole(EventualPartition partition) =>
-        partition.Compared.All.All(replica => live.Find(replica.Node) is not null);
-
-    private bool HasLeft(EventualPartition partition) =>
-        meta.Current is { } snapshot
-        && EventualPartitions.AwaitsHandOver(snapshot, partition.Range, name => live.Find(name) is not null);
+        partition.Compared.All.All(replica => nodes.IsUp(replica.Node));
 
     private RepairSchedule ScheduleOf(RangeId partition) => _schedules.GetOrAdd(partition, _ => new RepairSchedule());
 }

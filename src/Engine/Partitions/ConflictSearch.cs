@@ -1,14 +1,12 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Hosting;
-using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// Lists ended conflicts of a keyspace from all replicas, newest first. The write that stands names a conflict. Several
@@ -16,14 +14,10 @@ namespace GrainDb.Grains.Eventual;
 /// What follows the end of a node's page is left to the next page, since that node may have something in between.
 /// </summary>
 internal sealed class ConflictSearch(
-    NodeOptions node,
+    INodes nodes,
     EventualPartitions partitions,
     EventualHost host,
-    EventualAnswers answers,
     EventualTransport transport,
-    IGrainFactory grains,
-    LiveNodes live,
-    HealthMonitor health,
     TimeProvider time
 )
 {
@@ -44,9 +38,9 @@ internal sealed class ConflictSearch(
     {
         limit = Math.Clamp(limit, 1, MaxLimit);
         var query = new ConflictQuery(keyspace.Keyspace.Name, after, limit + 1, MaxAnswerBytes);
-        var nodes = keyspace.Ranges.SelectMany(range => range.Nodes).Distinct().ToList();
+        var names = keyspace.Ranges.SelectMany(range => range.Nodes).Distinct().ToList();
         var replies = await Task.WhenAll(
-            nodes.Select(name => AskAsync(name, query, timeout, cancellationToken)).ToList()
+            names.Select(name => AskAsync<NodeConflicts>(name, default, query, timeout, cancellationToken)).ToList()
         );
         var open = replies
             .Where(reply => reply is { IsLast: false, Conflicts.Length: > 0 })
@@ -63,7 +57,7 @@ internal sealed class ConflictSearch(
         {
             Conflicts = page,
             Next = isLast || page.Count == 0 ? null : PositionOf(page[^1]),
-            Missing = [.. nodes.Where((_, index) => replies[index] is not { IsWhole: true })],
+            Missing = [.. names.Where((_, index) => replies[index] is not { IsWhole: true })],
         };
     }
 
@@ -75,7 +69,7 @@ internal sealed class ConflictSearch(
         foreach (var partition in partitions.Own.Where(partition => partition.Keyspace.Name == query.Keyspace))
         {
             var id = partition.Range.Id;
-            if ((host.FindOpen(id) ?? await host.FindAsync(id, partition.On(node.Name)!.Id)) is { } replica)
+            if ((host.FindOpen(id) ?? await host.FindAsync(id, partition.On(nodes.Self)!.Id)) is { } replica)
                 all.AddRange(
                     replica
                         .GetConflicts(Lsn.Zero, int.MaxValue)
@@ -112,10 +106,10 @@ internal sealed class ConflictSearch(
         CancellationToken cancellationToken
     )
     {
-        var nodes = partition.Range.Nodes.ToList();
+        var request = new DismissRequest(key, winner);
+        var names = partition.Range.Nodes.ToList();
         var replies = await Task.WhenAll(
-            nodes
-                .Select(name => DismissAsync(partition.Range.Id, name, key, winner, timeout, cancellationToken))
+            names.Select(name => AskAsync<bool?>(name, partition.Range.Id, request, timeout, cancellationToken))
                 .ToList()
         );
         return Array.TrueForAll(replies, reply => reply is null)
@@ -125,53 +119,22 @@ internal sealed class ConflictSearch(
             : new()
             {
                 Found = replies.Contains(true),
-                Missing = [.. nodes.Where((_, index) => replies[index] is null)],
+                Missing = [.. names.Where((_, index) => replies[index] is null)],
             };
     }
 
-    private async Task<bool?> DismissAsync(
-        RangeId partition,
-        string name,
-        ReadOnlyMemory<byte> key,
-        Dot winner,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
+    private async Task<T?> AskAsync<T>(string name, RangeId partition, object request, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (live.Find(name) is null || timeout <= TimeSpan.Zero)
-            return null;
+        if (!nodes.IsUp(name) || timeout <= TimeSpan.Zero)
+            return default;
         try
         {
-            var running =
-                name == node.Name
-                    ? answers.DismissAsync(partition, key, winner)
-                    : transport.On(partition, name).DismissAsync(key, winner);
-            return await health.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
+            var running = transport.CallAsync<T>(name, partition, request);
+            return await nodes.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
         }
-        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        catch (Exception exception) when (nodes.IsCallFailure(exception))
         {
-            return null;
-        }
-    }
-
-    private async Task<NodeConflicts?> AskAsync(
-        string name,
-        ConflictQuery query,
-        TimeSpan timeout,
-        CancellationToken cancellationToken
-    )
-    {
-        if (live.Find(name) is null || timeout <= TimeSpan.Zero)
-            return null;
-        try
-        {
-            var running =
-                name == node.Name ? FindHereAsync(query) : grains.GetGrain<INodeGrain>(name).GetConflictsAsync(query);
-            return await health.UnlessSilentAsync(name, running).WaitAsync(timeout, time, cancellationToken);
-        }
-        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
-        {
-            return null;
+            return default;
         }
     }
 

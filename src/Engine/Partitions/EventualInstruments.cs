@@ -1,18 +1,17 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
-using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Node;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// What a node shows of its eventual replicas and hints when metrics are collected, and what it counts of their repair.
 /// </summary>
-internal sealed class EventualInstruments(NodeOptions node, EventualHost host, NodeHints hints) : NodeMeter(node)
+internal sealed class EventualInstruments(INodes nodes, EventualHost host, NodeHints hints)
 {
-    private readonly KeyValuePair<string, object?> _node = new("node", node.Name);
+    private KeyValuePair<string, object?> Node => new("node", nodes.Self);
 
     private static readonly Counter<long> DeliveredHints = ProcessMeter.Meter.CreateCounter<long>(
         "graindb.eventual.hints.delivered",
@@ -68,23 +67,24 @@ internal sealed class EventualInstruments(NodeOptions node, EventualHost host, N
 
     public void Delivered(HandoffReport report)
     {
-        DeliveredHints.Add(report.Delivered, _node);
-        VoidHints.Add(report.Voided, _node);
+        DeliveredHints.Add(report.Delivered, Node);
+        VoidHints.Add(report.Voided, Node);
     }
 
     public void Compared(ExchangeReport report)
     {
-        Comparisons.Add(1, _node, new("complete", report.IsComplete));
-        RepairedKeys.Add(report.Fetched, _node, new("direction", "fetched"));
-        RepairedKeys.Add(report.Sent, _node, new("direction", "sent"));
-        RepairBytes.Add(report.TreeBytes, _node, new("kind", "tree"));
-        RepairBytes.Add(report.StateBytes, _node, new("kind", "states"));
+        Comparisons.Add(1, Node, new("complete", report.IsComplete));
+        RepairedKeys.Add(report.Fetched, Node, new("direction", "fetched"));
+        RepairedKeys.Add(report.Sent, Node, new("direction", "sent"));
+        RepairBytes.Add(report.TreeBytes, Node, new("kind", "tree"));
+        RepairBytes.Add(report.StateBytes, Node, new("kind", "states"));
     }
 
-    public void Forgot(int keys) => ForgottenKeys.Add(keys, _node);
+    public void Forgot(int keys) => ForgottenKeys.Add(keys, Node);
 
-    protected override void Observe(Meter meter)
+    public Meter CreateMeter()
     {
+        var meter = ProcessMeter.OfNode(nodes.Self);
         meter.CreateObservableGauge(
             "graindb.eventual.hints.outstanding",
             () => hints.Store?.Count ?? 0,
@@ -139,6 +139,7 @@ internal sealed class EventualInstruments(NodeOptions node, EventualHost host, N
             "s",
             "Time since the replica in memory that waits longest last agreed with all others."
         );
+        return meter;
     }
 
     private IEnumerable<EventualReplica> Replicas => host.Open.Select(slot => slot.Replica).OfType<EventualReplica>();

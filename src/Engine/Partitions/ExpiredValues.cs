@@ -2,11 +2,10 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Loops;
 using GrainDb.Engine.Storage;
-using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// While the disk is full, has this node's eventual replicas drop their expired values and shorten their logs. It wakes
@@ -18,7 +17,7 @@ internal sealed class ExpiredValues(
     EventualPartitions partitions,
     NodeStorage files,
     EventualOptions options,
-    StorageOptions storage,
+    IStorageSettings storage,
     TimeProvider time,
     ILogger<ExpiredValues> logger
 ) : BackgroundLoop(time, logger)

@@ -3,7 +3,7 @@ using GrainDb.Engine.Hosting;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Grains.Eventual;
+namespace GrainDb.Engine.Partitions;
 
 /// <summary>
 /// Answers what other replicas ask this node's eventual replicas, through a grain or from this process.
