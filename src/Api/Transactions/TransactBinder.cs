@@ -94,7 +94,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
     }
 
     /// <summary>Converts a list. Errors in an element name the element.</summary>
-    private static TBound[] BindAll<TBody, TBound>(string member, List<TBody?>? bodies, Func<TBody, int, TBound> bind)
+    private static TBound[] BindAll<TBody, TBound>(string member, List<TBody?>? bodies, Func<TBody, TBound> bind)
         where TBody : class
     {
         var bound = new TBound[bodies?.Count ?? 0];
@@ -103,10 +103,13 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             var body = bodies![i] ?? throw Wrong(member, i, "is null");
             try
             {
-                bound[i] = bind(body, i);
+                bound[i] = bind(body);
+            }
+            catch (WrongShapeException wrong)
+            {
+                throw Wrong(member, i, wrong.Message);
             }
             catch (GrainDbException refused)
-                when (!refused.Failure.Detail.StartsWith("The JSON body is wrong", StringComparison.Ordinal))
             {
                 throw new GrainDbException(
                     refused.Failure with
@@ -120,9 +123,9 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         return bound;
     }
 
-    private TransactCheck BindCheck(TransactCheckBody body, int index)
+    private TransactCheck BindCheck(TransactCheckBody body)
     {
-        RequireShape(Checks, index, JsonOperands.AddressProblem(body.Keyspace, body.Key, body.Key64));
+        RequireShape(JsonOperands.AddressProblem(body.Keyspace, body.Key, body.Key64));
         var values = JsonOperands.CountValues(body.Value, body.Json, body.Value64);
         if (
             (body.Version is null ? 0 : 1)
@@ -132,10 +135,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
                 + values
             != 1
         )
-            throw Wrong(
-                Checks,
-                index,
-                "needs exactly one of version, exists, value, json, value64, atLeast and atMost"
+            throw new WrongShapeException("needs exactly one of version, exists, value, json, value64, atLeast and atMost"
             );
         var (keyspace, key) = JsonOperands.Address(body.Keyspace!, body.Key, body.Key64, write: false);
         if (body.Version is not null)
@@ -176,21 +176,21 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             );
     }
 
-    private TransactRead BindRead(TransactReadBody body, int index)
+    private TransactRead BindRead(TransactReadBody body)
     {
         if (body.Prefix is null && body.Prefix64 is null)
         {
-            RequireShape(Reads, index, JsonOperands.AddressProblem(body.Keyspace, body.Key, body.Key64));
+            RequireShape(JsonOperands.AddressProblem(body.Keyspace, body.Key, body.Key64));
             if (body.Limit is not null)
-                throw Wrong(Reads, index, "has a limit, which is only valid with a prefix");
+                throw new WrongShapeException("has a limit, which is only valid with a prefix");
             var (keyspace, key) = JsonOperands.Address(body.Keyspace!, body.Key, body.Key64, write: false);
             return new TransactRead(keyspace, key, IsScan: false, End: null, Limit: 1);
         }
 
         if (body.Keyspace is null)
-            throw Wrong(Reads, index, "names no keyspace");
+            throw new WrongShapeException("names no keyspace");
         if (body.Key is not null || body.Key64 is not null || (body.Prefix is not null && body.Prefix64 is not null))
-            throw Wrong(Reads, index, "needs exactly one of key, key64, prefix and prefix64");
+            throw new WrongShapeException("needs exactly one of key, key64, prefix and prefix64");
         KeyAddress.CheckKeyspace(body.Keyspace);
         var prefix = JsonOperands.Bytes(body.Prefix, body.Prefix64, "prefix64");
         if (prefix.Length > KeyLimits.MaxKeyBytes)
@@ -204,15 +204,15 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
             : throw BadInput.Request($"limit is {limit}; it must be from 1 to {KeyLimits.MaxScanLimit}.");
     }
 
-    private TransactWrite BindWrite(TransactWriteBody body, int index)
+    private TransactWrite BindWrite(TransactWriteBody body)
     {
         if ((body.Put is null ? 0 : 1) + (body.Delete is null ? 0 : 1) + (body.Increment is null ? 0 : 1) != 1)
-            throw Wrong(Writes, index, "must have exactly one of put, delete and increment");
+            throw new WrongShapeException("must have exactly one of put, delete and increment");
         if (body.Put is { } put)
-            return BindPut(put, index);
+            return BindPut(put);
         if (body.Delete is { } delete)
         {
-            RequireShape(Writes, index, JsonOperands.AddressProblem(delete.Keyspace, delete.Key, delete.Key64));
+            RequireShape(JsonOperands.AddressProblem(delete.Keyspace, delete.Key, delete.Key64));
             var (keyspace, key) = JsonOperands.Address(delete.Keyspace!, delete.Key, delete.Key64, write: true);
             return new TransactWrite(
                 keyspace,
@@ -222,7 +222,7 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         }
 
         var increment = body.Increment!;
-        RequireShape(Writes, index, JsonOperands.AddressProblem(increment.Keyspace, increment.Key, increment.Key64));
+        RequireShape(JsonOperands.AddressProblem(increment.Keyspace, increment.Key, increment.Key64));
         var (counters, counter) = JsonOperands.Address(
             increment.Keyspace!,
             increment.Key,
@@ -243,11 +243,11 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         );
     }
 
-    private TransactWrite BindPut(TransactPut put, int index)
+    private TransactWrite BindPut(TransactPut put)
     {
-        RequireShape(Writes, index, JsonOperands.AddressProblem(put.Keyspace, put.Key, put.Key64));
+        RequireShape(JsonOperands.AddressProblem(put.Keyspace, put.Key, put.Key64));
         if (!JsonOperands.HasOneValue(put.Value, put.Json, put.Value64))
-            throw Wrong(Writes, index, "needs exactly one of value, json and value64");
+            throw new WrongShapeException("needs exactly one of value, json and value64");
         var (keyspace, key) = JsonOperands.Address(put.Keyspace!, put.Key, put.Key64, write: true);
         var (value, contentType) = JsonOperands.Stored(
             put.Value,
@@ -266,14 +266,17 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
         };
     }
 
-    private static void RequireShape(string member, int index, string? problem)
+    private static void RequireShape(string? problem)
     {
         if (problem is not null)
-            throw Wrong(member, index, problem);
+            throw new WrongShapeException(problem);
     }
 
     private static GrainDbException Wrong(string member, int index, string what) =>
         BadInput.Request($"The JSON body is wrong at $.{member}[{index}]: it {what}.");
 
     private static GrainDbException TooLarge(string detail) => BadInput.Of(ErrorCode.TransactionTooLarge, detail);
+
+    /// <summary>An element has the wrong members. Its list adds the place.</summary>
+    private sealed class WrongShapeException(string what) : Exception(what);
 }

@@ -156,18 +156,18 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     /// <summary>Opens the replica's files and puts it into its slot. Blocks.</summary>
     protected abstract void OpenFiles(TSlot slot);
 
-    /// <summary>Ends what the replica may not do any more when its range is being deleted. In its turn.</summary>
+    /// <summary>Stops the replica of a range that is being deleted. Requires the slot's lock.</summary>
     protected abstract Task EndServiceAsync(TSlot slot);
 
-    /// <summary>Ends an attempt to lead, which might keep the turn for long.</summary>
+    /// <summary>Ends an attempt to lead, which might hold the slot's lock for long.</summary>
     protected virtual void Abort(TSlot slot) { }
 
-    /// <summary>In the turn.</summary>
+    /// <summary>Requires the slot's lock.</summary>
     protected virtual Task EndLeadershipAsync(TSlot slot) => Task.CompletedTask;
 
     protected abstract void TellCheckpointFailed(RangeId range, string reason);
 
-    /// <summary>Makes the replica usable, where that can be done now. In its turn.</summary>
+    /// <summary>Makes the replica usable, where that can be done now. Requires the slot's lock.</summary>
     protected async Task UseAsync(TSlot slot, bool byLeader)
     {
         if (slot.Logged is { IsOutOfMemory: true })
@@ -192,7 +192,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         );
     }
 
-    /// <summary>In the turn.</summary>
+    /// <summary>Requires the slot's lock.</summary>
     protected async Task CloseAsync(TSlot slot, bool checkpoint, CancellationToken cancellationToken)
     {
         await EndLeadershipAsync(slot);
@@ -250,7 +250,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         _slots.TryRemove(KeyValuePair.Create(range, slot));
     }
 
-    /// <summary>Takes the turn, and ends what might keep it for long.</summary>
+    /// <summary>Takes the slot's lock, and ends what might hold it for long.</summary>
     private async Task<IDisposable> InterruptAsync(TSlot slot)
     {
         slot.Checkpoints?.End();

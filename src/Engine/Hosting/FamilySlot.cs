@@ -39,7 +39,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
             ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} opens range {range} again: {reason}")
         : Failure.NotApplied(ErrorCode.Corruption, $"range {range} is broken on node {node}: {reason}");
 
-    /// <summary>Tells the life that the replica in memory has failed. May be called outside the turn.</summary>
+    /// <summary>Reports a failure of the open replica to <see cref="ReplicaLife"/>. Needs no lock.</summary>
     public void Break(ILoggedReplica replica, string reason, bool mayReopen = true)
     {
         if (replica.IsOutOfMemory)
@@ -51,7 +51,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     }
 
     /// <summary>
-    /// Tells the life of a failure that no call of a leader has met. A job can break a replica while it fills it, and
+    /// Reports a failure that no call of a leader has met. A job can break a replica while it fills it, and
     /// that range has no leader before the replica is opened again.
     /// </summary>
     public void NoticeFailure()

@@ -23,7 +23,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
     /// <summary>Campaigns or leads now; null when nobody does.</summary>
     public volatile RangeLeader? Leader;
 
-    /// <summary>What the replica granted since the process began; outlives its closing. In the turn.</summary>
+    /// <summary>What the replica has granted in this process, also if closed. Requires the slot's lock.</summary>
     public (Guid Replica, LeaseMemory Memory)? Leases;
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
         : TimeSpan.Zero;
 
-    /// <summary>Notes whom a leader that ends leaves behind. In the turn.</summary>
+    /// <summary>Notes whom a leader that ends leaves behind. Requires the slot's lock.</summary>
     public void NoteEnd(RangeLeader leader)
     {
         if (leader.Epoch == Epoch.Zero)

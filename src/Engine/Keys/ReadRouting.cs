@@ -23,9 +23,7 @@ internal sealed class ReadRouting(
     TimeProvider time
 ) : IRangeScans
 {
-    /// <summary>
-    /// How long a replica may think before the leader is asked instead; no bound where there is no instead.
-    /// </summary>
+    /// <summary>How long to wait for a replica before asking the leader. Unused if no leader can be asked.</summary>
     private static readonly TimeSpan ReplicaTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -98,7 +96,7 @@ internal sealed class ReadRouting(
         // A leader on this node is no other replica to fall back to.
         var mayAskLeader = !consistency.LocalOnly || host.FindLeader(range.Id) is not null;
         var nearest = NearestReplicas.First(catalog.Current!, range, nodes.Self, nodes.IsUp);
-        var answer = await AskAsync(range, nearest, ask, mayAskLeader);
+        var (answer, wasSlow) = await AskAsync(range, nearest, ask, mayAskLeader);
         if (answer.Failure is not { } why)
             return answer;
         if (nodes.FindCutOff(range) is not { } home)
@@ -108,16 +106,16 @@ internal sealed class ReadRouting(
         if (
             !consistency.LocalOnly
             && NearestReplicas.Live(range, nodes.IsUp).FirstOrDefault(name => name != nearest) is { } other
-            && await AskAsync(range, other, ask, isBounded: true) is { Failure: null } second
+            && await AskAsync(range, other, ask, isBounded: true) is { Result: { Failure: null } second }
         )
         {
             return second;
         }
 
         // Nobody can answer in place of a slow replica, so it gets the rest of the request's time.
-        if (mayAskLeader && why.Detail == TooLate(range))
+        if (mayAskLeader && wasSlow)
         {
-            answer = await AskAsync(range, nearest, ask, isBounded: false);
+            (answer, _) = await AskAsync(range, nearest, ask, isBounded: false);
             if (answer.Failure is not { } last)
                 return answer;
             why = last;
@@ -130,7 +128,7 @@ internal sealed class ReadRouting(
         );
     }
 
-    private async ValueTask<TResult> AskAsync<TResult>(
+    private async ValueTask<ReplicaAnswer<TResult>> AskAsync<TResult>(
         RangeDescriptor range,
         string? name,
         Func<string, ValueTask<TResult>> ask,
@@ -139,28 +137,23 @@ internal sealed class ReadRouting(
         where TResult : IFailable<TResult>
     {
         if (name is null)
-            return TResult.Failed(
-                Failure.NotApplied(ErrorCode.Unavailable, $"no node with a replica of range {range.Id} is up")
-            );
+            return new(Unavailable($"no node with a replica of range {range.Id} is up"));
         try
         {
-            return await WithinAsync(ask(name), isBounded);
+            return new(await WithinAsync(ask(name), isBounded));
+        }
+        catch (TimeoutException)
+        {
+            return new(Unavailable($"the replica of range {range.Id} did not answer in time"), WasSlow: true);
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
             // Whatever kept the replica from answering, a read left no trace, and the leader has the last word.
-            return TResult.Failed(
-                Failure.NotApplied(
-                    ErrorCode.Unavailable,
-                    exception is TimeoutException
-                        ? TooLate(range)
-                        : $"the replica of range {range.Id} cannot be reached: {exception.AsDetail()}"
-                )
-            );
+            return new(Unavailable($"the replica of range {range.Id} cannot be reached: {exception.AsDetail()}"));
         }
-    }
 
-    private static string TooLate(RangeDescriptor range) => $"the replica of range {range.Id} did not answer in time";
+        static TResult Unavailable(string why) => TResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, why));
+    }
 
     private ValueTask<TResult> WithinAsync<TResult>(ValueTask<TResult> running, bool isBounded) =>
         running.IsCompleted || !isBounded ? running : new(running.AsTask().WaitAsync(ReplicaTimeout, time));
@@ -176,4 +169,6 @@ internal sealed class ReadRouting(
             {
                 RetryAfter = failure.RetryAfter,
             };
+
+    private readonly record struct ReplicaAnswer<TResult>(TResult Result, bool WasSlow = false);
 }

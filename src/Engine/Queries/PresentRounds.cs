@@ -7,7 +7,10 @@ using GrainDb.Interfaces.Queries;
 
 namespace GrainDb.Engine.Queries;
 
-/// <summary>Finds the pair of an index that has all acknowledged writes. A node's queries share each round.</summary>
+/// <summary>
+/// Finds a snapshot with all acknowledged writes, and the index's snapshot that matches it. A node's queries share each
+/// round.
+/// </summary>
 internal sealed class PresentRounds(CatalogIndex index, IndexContext context, CoordinatorContext coordination)
 {
     /// <summary>Over more ranges the short way saves little, and each could answer with a large commit.</summary>

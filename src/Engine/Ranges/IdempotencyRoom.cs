@@ -25,7 +25,7 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
     private Proposal? _sweep;
 
     private bool IsShortOfMemory =>
-        _replica.Options.Memory.Level >= MemoryLevel.Tight || leadership.Log!.QuorumMemory >= MemoryLevel.Full;
+        _replica.Options.Memory.Level >= MemoryLevel.Tight || leadership.Log!.Room.QuorumMemory >= MemoryLevel.Full;
 
     /// <summary>Returns the terms to log with a stamp; null without a stamp.</summary>
     public StampTerms? TermsOf(IdempotencyStamp? stamp) => stamp is null ? null : _bounds.TermsOf(stamp);

@@ -108,7 +108,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             : null;
 
     /// <summary>Why writes are refused for lack of room, here or on too many other voters; otherwise null.</summary>
-    public string? NoRoomReason => FullReason ?? Log?.FullQuorumReason;
+    public string? NoRoomReason => FullReason ?? Log?.Room.FullQuorumReason;
 
     /// <summary>
     /// Begins the epoch after the election is won. From now on records can be proposed. Requires the gate.
@@ -168,7 +168,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             );
         return memory.RefusalFrom(refusedFrom)
             ?? (
-                Log!.QuorumMemory >= refusedFrom ? MemoryGuard.RefusalForPeers($"range {Range}", Log.FullVoters) : null
+                Log!.Room.QuorumMemory >= refusedFrom ? MemoryGuard.RefusalForPeers($"range {Range}", Log.Room.FullVoters) : null
             );
     }
 

@@ -102,7 +102,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         if (
             type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
             && (
-                leadership.Log!.FullQuorumReason is not null || (WaitsForThreshold && leadership.FullReason is not null)
+                leadership.Log!.Room.FullQuorumReason is not null || (WaitsForThreshold && leadership.FullReason is not null)
             )
         )
             return null;

@@ -68,7 +68,7 @@ public sealed partial class RangeLeader
     public bool IsCaughtUp(Guid replica) => _leadership.Log?.IsCaughtUp(replica) ?? false;
 
     /// <summary>Whether another replica has said that its node's memory is full.</summary>
-    public bool IsMemoryFull(Guid replica) => _leadership.Log?.IsMemoryFull(replica) ?? false;
+    public bool IsMemoryFull(Guid replica) => _leadership.Log?.Room.IsMemoryFull(replica) ?? false;
 
     /// <summary>
     /// Returns a voter that has everything, has free disk space and still answers; null if there is none. Of several,

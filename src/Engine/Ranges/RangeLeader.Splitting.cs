@@ -160,7 +160,7 @@ public sealed partial class RangeLeader
         if (_replica.HasDamagedRun || _replica.IsGivingUp)
             return RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} has a damaged run");
         var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
-        if (_leadership.Log!.FullVoters is [_, ..] full)
+        if (_leadership.Log!.Room.FullVoters is [_, ..] full)
             return MemoryGuard.RefusalForPeers($"range {Range}", full);
         return _replica.NeedsRunsForCopy() || memory.AskForRoom(bytes)
             ? null

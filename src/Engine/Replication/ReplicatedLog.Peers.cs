@@ -296,8 +296,7 @@ internal sealed partial class ReplicatedLog
         peer.LastOutcome = answer?.Outcome;
         peer.Detail = answer?.Detail;
         peer.IsSilent = answer is null;
-        NoteMemory(peer, answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null);
-        NoteDisk(peer, answer is { IsDiskFull: true });
+        Room.Note(peer, answer);
         if (answer is null)
         {
             peer.Lag.NoteSilence(Needed, _time.GetTimestamp());

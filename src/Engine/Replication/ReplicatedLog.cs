@@ -96,8 +96,11 @@ internal sealed partial class ReplicatedLog
         _startCommit = acceptor.Applier.CommitLsn;
         _configuration = acceptor.Configuration;
         _ownConfigurations.Add((_sealed, _configuration));
+        Room = new(acceptor.Id, _peers, () => _configuration, _gate);
         SetPeers();
     }
+
+    public FollowerRoom Room { get; }
 
     public Epoch Epoch { get; }
 

@@ -1,3 +1,4 @@
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Sagas;
@@ -28,6 +29,10 @@ public abstract record SagaEffect
     {
         /// <summary>The steps that these rows schedule.</summary>
         public IReadOnlyList<string> Scheduled { get; init; } = [];
+
+        /// <summary>The condition of a row's put. The first number must be free, so only one batch gets it.</summary>
+        internal static ConditionKind ConditionOf(int row) =>
+            row == 0 && !SagaFaults.AppendAnyway ? ConditionKind.NotExists : ConditionKind.None;
     }
 
     /// <summary>

@@ -25,8 +25,8 @@ internal sealed class JobRun(
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
+    private readonly Throttle _throttle = new(bytesPerSecond, time);
     private long _reportedAt = time.GetTimestamp();
-    private long _pacedAt = time.GetTimestamp();
 
     public BackupJob Job => job;
 
@@ -35,14 +35,10 @@ internal sealed class JobRun(
     public CancellationToken Stopping => stopping;
 
     /// <summary>Counts bytes, and waits until the rate allows them.</summary>
-    public async Task PassAsync(long bytes)
+    public Task PassAsync(long bytes)
     {
         Bytes += bytes;
-        if (
-            TimeSpan.FromSeconds((double)bytes / bytesPerSecond) - time.GetElapsedTime(_pacedAt) is { Ticks: > 0 } early
-        )
-            await Task.Delay(early, time, stopping);
-        _pacedAt = time.GetTimestamp();
+        return _throttle.PassAsync(bytes, stopping);
     }
 
     /// <summary>Reports progress if that is due, and lets other work run.</summary>

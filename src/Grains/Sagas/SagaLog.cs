@@ -118,7 +118,7 @@ internal sealed class SagaLog(
                 SagaRows.Put(
                     SagaKeys.Row(id, append.From + i),
                     append.Rows[i],
-                    i == 0 ? ConditionKind.NotExists : ConditionKind.None
+                    SagaEffect.Append.ConditionOf(i)
                 )
             );
         writes.Add(SagaRows.Put(SagaKeys.Index(id, index.HasEnded), index.Encode(), ConditionKind.None));

@@ -10,8 +10,8 @@ using static GrainDb.Simulation.Requests.RequestHistory;
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>
-/// Sends one request after the other, each to any node, and notes the answers. It repeats nothing and decides nothing:
-/// that is the work of the nodes.
+/// Sends one request after the other, each to any node, and notes the answers. It repeats only puts that have an
+/// idempotency key, and decides nothing: that is the work of the nodes.
 /// </summary>
 internal sealed class RequestClient(ClientProcess process, RequestHistory history)
 {
@@ -32,6 +32,7 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
             [
                 PutAsync,
                 PutAsync,
+                PutRepeatedlyAsync,
                 GetAsync,
                 ScanAsync,
                 TransactAsync,
@@ -59,6 +60,28 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         );
         if (result is not null)
             history.Answer(write, result.Failure, result.Version);
+    }
+
+    /// <summary>
+    /// Gives the first attempt of a put or swap up, and repeats it. The attempts arrive in any order, so
+    /// only a success and a final refusal are certain.
+    /// </summary>
+    private async Task PutRepeatedlyAsync(TimeSpan timeout)
+    {
+        var key = process.Any(Keys);
+        var write = history.Write(process.Name, [(key, process.Any([default, StillAt(_seen.GetValueOrDefault(key))]))]);
+        var stamp = new IdempotencyStamp(write.Puts[0].Value!, RequestHash: 1, Answer: default);
+        await Task.WhenAll(AttemptAsync(stamp), AttemptAsync(stamp with { FollowsUnanswered = true }));
+
+        async Task AttemptAsync(IdempotencyStamp sent)
+        {
+            await process.PauseUpToAsync(process.Any([0, 0.1]));
+            var result = await process.CallAsync(process.AnyNode(), $"put {write}", timeout, node =>
+                node.Requests.Keys.WriteAsync(Data, write.ToPut(), new(WriteLevel.Quorum, sent), timeout, None)
+            );
+            if (result is { Failure: null or { IsFinal: true } })
+                history.Answer(write, result.Failure, result.Version);
+        }
     }
 
     private async Task GetAsync(TimeSpan timeout)

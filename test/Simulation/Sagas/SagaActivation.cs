@@ -15,6 +15,7 @@ internal sealed class SagaActivation
     private readonly SimulatedServices _services;
     private readonly SagaDriver _driver;
     private TimeSpan _clock;
+    private DateTimeOffset _failedOverAt;
     private bool _isDriving;
     private int _timer;
 
@@ -37,6 +38,13 @@ internal sealed class SagaActivation
     public DateTimeOffset Now => DateTimeOffset.UnixEpoch + TimeSpan.FromDays(1) + _world.Elapsed + _clock;
 
     public void Crash() => IsAlive = false;
+
+    /// <summary>For a while another node should run the saga. The activation leaves if it may by then.</summary>
+    public void Displace(TimeSpan duration, bool leaves)
+    {
+        Then(() => _driver.IsDisplaced = true);
+        _world.Schedule(duration, null, () => Then(leaves && _driver.MayLeave ? Crash : () => _driver.IsDisplaced = false));
+    }
 
     public void JumpClock(TimeSpan by)
     {
@@ -76,6 +84,8 @@ internal sealed class SagaActivation
         if (!IsAlive || _isDriving)
             return;
         _isDriving = true;
+        if (_failedOverAt != _log.FailedOverAt)
+            _driver.FailedOver(_failedOverAt = _log.FailedOverAt);
         foreach (var effect in _driver.Next(Now))
             Perform(effect);
         _isDriving = false;
@@ -144,6 +154,8 @@ internal sealed class SagaActivation
         );
         if (!isScheduled)
             _world.Fail($"{step}{(call.IsUndo ? "/undo" : "")} is called and its schedule is not in the log");
+        if (_driver.IsDisplaced || State?.UpdatedAt < _failedOverAt)
+            _world.Fail($"{step} is called by a displaced activation, or by a state from before a failover");
         var isAnswered = false;
         _services.Send(call, result => Answer(result));
         _world.Schedule(call.Step.Step.Timeout, null, () =>

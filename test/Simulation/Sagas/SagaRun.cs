@@ -200,6 +200,12 @@ internal sealed class SagaRun
                 case 5 when _isCalm:
                     _services.IsMended = true;
                     break;
+                case 5 when _random.Next(4) > 0:
+                    Someone().Displace(TimeSpan.FromMilliseconds(_random.Next(600)), leaves: _random.Next(2) == 0);
+                    break;
+                case 5 when Someone().Now is var now && now > _log.FailedOverAt:
+                    _log.FailedOverAt = now;
+                    break;
             }
 
             if (!HasEnded())

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Sagas;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Core;
 
 namespace GrainDb.Simulation.Sagas;
@@ -14,6 +15,9 @@ internal sealed class SimulatedSagaLog(World world, SagaProfile profile)
 
     /// <summary>Whether everything is answered.</summary>
     public bool IsCalm { get; set; }
+
+    /// <summary>The last forced failover. It has lost no row, which no activation can know.</summary>
+    public DateTimeOffset FailedOverAt { get; set; }
 
     public void Read(Action<IReadOnlyList<ReadOnlyMemory<byte>>?> answer) => world.Schedule(Delay(), null, () =>
         {
@@ -55,7 +59,7 @@ internal sealed class SimulatedSagaLog(World world, SagaProfile profile)
     private bool TryPut(SagaEffect.Append append)
     {
         var isFree = append.From == Rows.Count;
-        if (!isFree && !SagaFaults.AppendAnyway)
+        if (!isFree && SagaEffect.Append.ConditionOf(0) == ConditionKind.NotExists)
             return false;
         if (!isFree)
             Rows.RemoveRange(append.From, Math.Max(0, Math.Min(append.Rows.Count, Rows.Count - append.From)));

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

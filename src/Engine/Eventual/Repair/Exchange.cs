@@ -1,4 +1,5 @@
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
 

@@ -1,11 +1,16 @@
 using GrainDb.Interfaces.Nodes;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
 
 /// <summary>
 /// What followers say of memory and disk. They cannot refuse what is committed, so their leader refuses for them.
 /// </summary>
-internal sealed partial class ReplicatedLog
+/// <param name="own">The leader's replica.</param>
+/// <param name="peers">The log's peers, by their ids.</param>
+/// <param name="voters">Returns the configuration in force.</param>
+/// <param name="gate">The log's lock, which guards both.</param>
+internal sealed class FollowerRoom(Guid own, IReadOnlyDictionary<Guid, Peer> peers, Func<RangeConfiguration> voters, Lock gate)
 {
     private volatile MemoryLevel _quorumMemory;
     private volatile string? _fullQuorumReason;
@@ -24,10 +29,10 @@ internal sealed partial class ReplicatedLog
     {
         get
         {
-            lock (_gate)
+            lock (gate)
                 return
                 [
-                    .. _configuration
+                    .. voters()
                         .Members.Where(member => MemoryOf(member.Id) >= MemoryLevel.Full)
                         .Select(member => member.Node),
                 ];
@@ -36,37 +41,32 @@ internal sealed partial class ReplicatedLog
 
     public bool IsMemoryFull(Guid replica)
     {
-        lock (_gate)
+        lock (gate)
             return MemoryOf(replica) >= MemoryLevel.Full;
     }
 
-    /// <summary>The level that a peer has answered; null if it did not acknowledge. Under the lock.</summary>
-    private void NoteMemory(Peer peer, MemoryLevel? level)
+    /// <summary>Takes a peer's answer to an append; null if none came. Requires the lock.</summary>
+    public void Note(Peer peer, AppendAnswer? answer)
     {
-        peer.Memory = level;
-        if (level >= MemoryLevel.Full || _quorumMemory >= MemoryLevel.Full)
+        peer.Memory = answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null;
+        peer.IsDiskFull = answer is { IsDiskFull: true };
+        if (peer.Memory >= MemoryLevel.Full || _quorumMemory >= MemoryLevel.Full)
             _quorumMemory = JudgeQuorumMemory();
-    }
-
-    /// <summary>Follows <see cref="NoteMemory"/>. Under the lock.</summary>
-    private void NoteDisk(Peer peer, bool isFull)
-    {
-        peer.IsDiskFull = isFull;
-        if (isFull || _fullQuorumReason is not null)
+        if (peer.IsDiskFull || _fullQuorumReason is not null)
             _fullQuorumReason = JudgeQuorumDisks();
     }
 
     private string? JudgeQuorumDisks()
     {
-        var full = _configuration
-            .Members.Select(member => _peers.GetValueOrDefault(member.Id))
+        var full = voters()
+            .Members.Select(member => peers.GetValueOrDefault(member.Id))
             .FirstOrDefault(peer => peer is { IsDiskFull: true });
-        return full is null || Quorum.IsReached(_configuration, TakesRecords)
+        return full is null || Quorum.IsReached(voters(), TakesRecords)
             ? null
             : $"too few of its replicas have room; node {full.Replica.Node}: {full.Detail}";
 
         bool TakesRecords(Guid id) =>
-            id == _acceptor.Id || _peers.GetValueOrDefault(id) is { IsDiskFull: false, IsSilent: false, IsLost: false };
+            id == own || peers.GetValueOrDefault(id) is { IsDiskFull: false, IsSilent: false, IsLost: false };
     }
 
     /// <summary>
@@ -75,11 +75,11 @@ internal sealed partial class ReplicatedLog
     /// </summary>
     private MemoryLevel JudgeQuorumMemory()
     {
-        var fullest = _configuration.Members.Max(member => MemoryOf(member.Id)) ?? MemoryLevel.Ample;
-        var room = Quorum.Reached(_configuration, id => (ulong)(MemoryLevel.Exhausted - (MemoryOf(id) ?? fullest)));
+        var fullest = voters().Members.Max(member => MemoryOf(member.Id)) ?? MemoryLevel.Ample;
+        var room = Quorum.Reached(voters(), id => (ulong)(MemoryLevel.Exhausted - (MemoryOf(id) ?? fullest)));
         return MemoryLevel.Exhausted - (int)room;
     }
 
     private MemoryLevel? MemoryOf(Guid replica) =>
-        replica == _acceptor.Id ? MemoryLevel.Ample : _peers.GetValueOrDefault(replica)?.Memory;
+        replica == own ? MemoryLevel.Ample : peers.GetValueOrDefault(replica)?.Memory;
 }
