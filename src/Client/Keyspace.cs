@@ -164,24 +164,18 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        var began = _transport.Time.GetTimestamp();
-        for (var round = 0; ; round++)
+        var update = new KeyUpdate(_transport.Time, _transport.Timeout);
+        while (true)
         {
             var found = await At(ReadLevel.Linearizable).ReadAsync(key, cancellationToken);
             var value = change(found);
-            // Only a key with an expiry needs Keep, which nodes of earlier versions refuse.
-            var lifetime = found switch
-            {
-                null => ttl,
-                { ExpiresAt: null } => null,
-                _ => Ttl.Keep,
-            };
+            var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
             var call = Write(HttpMethod.Put, key, lifetime, Format.Write(key, value));
             var answer = await _transport.SendAsync(
                 found is null ? call.With("If-None-Match", "*") : call.With("If-Match", Quote(found.Version)),
                 cancellationToken
             );
-            if (!answer.IsMismatch || _transport.Time.GetElapsedTime(began) >= _transport.Timeout)
+            if (!update.Repeats(answer.IsMismatch, out var pause))
             {
                 var version = answer.Require().Version;
                 return new(key, value, version, found is null ? ExpiryOf(version, ttl) : found.ExpiresAt)
@@ -191,7 +185,7 @@ public sealed partial class Keyspace<T> : IKeyspace<T>
             }
 
             ClientInstruments.CountRetry("update", Name, answer.Failure!);
-            await _transport.PauseAsync(Backoff.After(round), cancellationToken);
+            await _transport.PauseAsync(pause, cancellationToken);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -96,18 +95,12 @@ public sealed partial class LocalKeyspace<T>
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        var began = Stopwatch.GetTimestamp();
-        for (var round = 0; ; round++)
+        var update = new KeyUpdate(TimeProvider.System, _node.Timeout);
+        while (true)
         {
             var found = await ReadAsync(key, cancellationToken);
             var value = change(found);
-            // Only a key with an expiry needs Keep.
-            var lifetime = found switch
-            {
-                null => ttl,
-                { ExpiresAt: null } => null,
-                _ => Ttl.Keep,
-            };
+            var lifetime = KeyUpdate.LifetimeOf(found is not null, found?.ExpiresAt, ttl, Ttl.Keep);
             var write = Format.Put(key, value, lifetime) with
             {
                 Condition = found is null
@@ -115,10 +108,8 @@ public sealed partial class LocalKeyspace<T>
                     : new(ConditionKind.VersionEquals, found.Version),
             };
             var result = await WriteAsync(write, cancellationToken);
-            if (
-                result.Failure is not { Code: ErrorCode.VersionMismatch, Outcome: Outcome.NotApplied }
-                || Stopwatch.GetElapsedTime(began) >= _node.Timeout
-            )
+            var isMismatch = result.Failure is { Code: ErrorCode.VersionMismatch, Outcome: Outcome.NotApplied };
+            if (!update.Repeats(isMismatch, out var pause))
             {
                 var version = NodeAccess.Require(result).Version;
                 var expiresAt =
@@ -128,7 +119,7 @@ public sealed partial class LocalKeyspace<T>
                 return new(key, value, version, expiresAt, result.LeaseDigest);
             }
 
-            await Task.Delay(Backoff.After(round), cancellationToken);
+            await Task.Delay(pause, cancellationToken);
         }
     }
 

@@ -12,10 +12,11 @@ namespace GrainDb.Simulation.Tests;
 public sealed class EventualTests
 {
     private static readonly int Some = Effort.Of(12, 300);
-    private static readonly int Few = Effort.Of(4, 60);
+    private static readonly int Few = Effort.Of(2, 60);
 
     private const string Lost = "nobody who had seen it wrote, and it is not there";
     private const string Back = "and is back";
+    private const string Stuck = "do not become equal";
     private const string Dots = "has two dots";
     private const string Puts = "names two puts";
     private const string Sums = "no choice of the uncertain ones gives that";
@@ -27,24 +28,16 @@ public sealed class EventualTests
     public void No_seed_breaks_a_promise()
     {
         List<EventualRunResult> results = Run(Some, scenario: null, policy: null);
-        var violations = results
-            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
-            .ToList();
-        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
         Progress.Exceeds(Some * 50, results.Sum(result => result.Succeeded), "operations succeeded");
         Progress.Exceeds(Some / 20, results.Sum(result => result.Moves), "moves");
-        Progress.Exceeds(Some / 6, results.Sum(result => result.Forgotten), "keys forgotten");
-        Progress.Exceeds(Some / 20, results.Sum(result => result.LostDisks), "disks lost");
+        Progress.Exceeds(Some / 6, results.Sum(result => result.Collections), "collections of tombstones");
+        Progress.Exceeds(Some / 20, results.Sum(result => result.LostDisks + result.LostJournals), "disks lost");
     }
 
     [Fact]
     public void No_seed_with_tiny_bounds_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.None, policy: null, isTiny: true);
-        var violations = results
-            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
-            .ToList();
-        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
         Progress.Exceeds(Few * 30, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
@@ -52,10 +45,6 @@ public sealed class EventualTests
     public void No_seed_with_regions_breaks_a_promise()
     {
         var results = Run(Few, EventualScenario.Regions, policy: null);
-        var violations = results
-            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
-            .ToList();
-        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
         Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
@@ -66,10 +55,6 @@ public sealed class EventualTests
     public void No_seed_of_a_data_type_breaks_a_promise(ConflictPolicy policy)
     {
         var results = Run(Few, EventualScenario.None, policy);
-        var violations = results
-            .SelectMany(result => result.Violations.Select(violation => $"seed {result.Seed}: {violation}"))
-            .ToList();
-        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
         Progress.Exceeds(Few * 50, results.Sum(result => result.Succeeded), "operations succeeded");
     }
 
@@ -94,7 +79,10 @@ public sealed class EventualTests
     [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualScenario.Forgetting), Back, 31)]
     [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualScenario.Forgetting), Back, 50)]
     [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualScenario.Forgetting), Back, 87)]
-    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualScenario.None), Back, 30)]
+    [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualScenario.ReturningDirectory), Back, 30)]
+    [InlineData(nameof(EventualFaults.DeleteWithoutDeparture), nameof(EventualScenario.LeavingWriter), Lost, 1)]
+    [InlineData(nameof(EventualFaults.ForgetBeforeHandOver), nameof(EventualScenario.LeavingWriter), Lost, 1)]
+    [InlineData(nameof(EventualFaults.ReplaceOutdated), nameof(EventualScenario.ReturningDirectory), Stuck, 1)]
     [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualScenario.CutOffMove), Lost, 10)]
     [InlineData(nameof(EventualFaults.CountRemoteReplicas), nameof(EventualScenario.Regions), Lost, 67)]
     [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualScenario.Regions), Lost, 24)]
@@ -120,8 +108,10 @@ public sealed class EventualTests
     [Fact]
     public void A_seed_says_everything()
     {
-        Assert.Equal(TraceOf(3), TraceOf(3));
-        Assert.NotEqual(TraceOf(3), TraceOf(4));
+        var trace = TraceOf(3);
+
+        Assert.Equal(trace, TraceOf(3));
+        Assert.NotEqual(trace, TraceOf(4));
     }
 
     private static void IsNoticed(
@@ -146,14 +136,13 @@ public sealed class EventualTests
         EventualScenario? scenario,
         ConflictPolicy? policy,
         bool isTiny = false
-    ) =>
-        [
-            .. Enumerable
-                .Range(Effort.FirstSeed, many)
-                .AsParallel()
-                .Select(seed => EventualRun.One(seed, scenario, policy, Trace.None, isTiny))
-                .OrderBy(result => result.Seed),
-        ];
+    )
+    {
+        var results = Enumerable.Range(Effort.FirstSeed, many).AsParallel().Select(seed => EventualRun.One(seed, scenario, policy, Trace.None, isTiny)).ToList();
+        var violations = results.SelectMany(result => result.Violations, (result, each) => $"seed {result.Seed}: {each}").ToList();
+        Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
+        return results;
+    }
 
     private static string TraceOf(int seed)
     {

@@ -36,7 +36,7 @@ internal sealed class Troublemaker
     private Machine AnyNode()
     {
         // The leader's node is the interesting one.
-        if (AnyDirector().Placed is { } placed && _random.Next(3) == 0)
+        if (_cluster.Data.Ranges.Count > 0 && AnyDirector().Placed is { } placed && _random.Next(3) == 0)
             return placed;
         return _cluster.Machines[_random.Next(_cluster.Machines.Length)];
     }

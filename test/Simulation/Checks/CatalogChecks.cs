@@ -33,6 +33,9 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
     /// <summary>Changes of a range's voters that the catalog has recorded.</summary>
     public int VoterChanges { get; private set; }
 
+    /// <summary>Those of them that have left a node.</summary>
+    public int Moves { get; private set; }
+
     /// <summary>Readers that have become voters.</summary>
     public int Promotions { get; private set; }
 
@@ -52,6 +55,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
         {
             var before = Newest!.FindRange(range.Id);
             VoterChanges += before?.Replicas.Except(range.Replicas).Any() == true ? 1 : 0;
+            Moves += before?.Nodes.Except(range.Nodes).Any() == true ? 1 : 0;
             Promotions += before?.Readers?.Intersect(range.Replicas).Count() ?? 0;
         }
 

@@ -82,6 +82,9 @@ internal sealed class Machine
     /// <summary>Whether it may have found its volume without a replica, which a leader may then replace.</summary>
     public bool HadMissingDirectory { get; set; }
 
+    /// <summary>The rounds that it has led in which eventual replicas forgot tombstones.</summary>
+    public int Collections { get; set; }
+
     public static string NameOf(int place) => $"node{place + 1}";
 
     /// <summary>Null if the replica is not in memory.</summary>
@@ -156,6 +159,8 @@ internal sealed class Machine
 
     public void Wipe() => Stop("loses its disk", _ => new());
 
+    public void PutBack(FaultyFileSystem earlier) => Stop("gets an earlier disk back", _ => earlier.AfterProcessKill());
+
     public void RestartLater()
     {
         var (last, longest) = (Program, _random.Next(4) == 0 ? 3000 : 400);
@@ -174,7 +179,7 @@ internal sealed class Machine
     public void Checkpoint() =>
         _cluster.Begin(Program, node =>
             Task.WhenAll(
-                node.Replicas.Open.Select(slot =>
+                node.Node.Replicas.All.Open.Select(slot =>
                     slot.Checkpoints!.WhenDueAsync(() => Settings.CheckpointBytesPerSecond, CancellationToken.None)
                 )
             )

@@ -15,6 +15,7 @@ internal sealed class MemberTable(SimulatedCluster cluster)
         StringComparer.Ordinal
     );
     private string[] _wrongClocks = [];
+    private string? _separated;
     private int _starts;
 
     public bool Contains(string name) => _members.ContainsKey(name);
@@ -41,6 +42,13 @@ internal sealed class MemberTable(SimulatedCluster cluster)
         Announce();
     }
 
+    /// <summary>The nodes of a region and all others take each other for down. Null ends that.</summary>
+    public void Separate(string? region)
+    {
+        _separated = region;
+        Announce();
+    }
+
     /// <summary>Each node hears of a change at its own time.</summary>
     private void Announce()
     {
@@ -54,12 +62,14 @@ internal sealed class MemberTable(SimulatedCluster cluster)
 
     private void Tell(NodeProcess node)
     {
+        var beyond = cluster.Machines.Where(each => (each.Region == _separated) != (node.Machine.Region == _separated));
+        var members = _members.RemoveRange(beyond.Select(each => each.Name));
         var cutOff = cluster
             .Machines.GroupBy(other => other.Region, other => other.Name)
-            .Where(region => region.Key != node.Machine.Region && !region.Any(_members.ContainsKey))
+            .Where(region => region.Key != node.Machine.Region && !region.Any(members.ContainsKey))
             .SelectMany(region => region, (region, name) => (name, region.Key))
             .ToDictionary();
-        node.Observe(new HealthInput.Membership(_members, FrozenSet<string>.Empty, cutOff));
+        node.Observe(new HealthInput.Membership(members, FrozenSet<string>.Empty, cutOff));
         node.Observe(new HealthInput.WrongClocks(_wrongClocks));
     }
 }

@@ -6,6 +6,7 @@ using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Adversaries;
+using GrainDb.Simulation.Eventual;
 using GrainDb.Simulation.Networks;
 using GrainDb.Simulation.Transactions;
 
@@ -135,6 +136,9 @@ internal sealed record Profile
             PauseBetweenReopenings = TimeSpan.FromMilliseconds(100),
             PauseBetweenRebuilds = TimeSpan.FromMilliseconds(500),
         };
+
+    /// <summary>Null in a run without eventual keyspaces, whose loops then rest.</summary>
+    public EventualProfile? Eventual { get; init; }
 
     /// <summary>Whether data directories, or parts of them, go away and come back.</summary>
     public bool HasAbsences { get; init; }

@@ -35,9 +35,6 @@ internal sealed class SimulatedMemory(string node)
         }
     }
 
-    /// <summary>A process begins.</summary>
-    public void Start() => Start(new(node, long.MaxValue));
-
     /// <summary>A process begins that has made its own guard.</summary>
     public void Start(MemoryGuard guard) => (guard.BudgetBytes, Guard) = (Guard.BudgetBytes, guard);
 }

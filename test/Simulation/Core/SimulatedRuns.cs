@@ -15,7 +15,6 @@ namespace GrainDb.Simulation.Core;
 internal sealed class SimulatedRuns(World world, string node)
 {
     private readonly Random _random = world.NewRandom($"runs of {node}");
-    private bool _hadFlip;
     private RunWork _work;
 
     /// <summary>Of the running process, or of the last one.</summary>
@@ -33,21 +32,6 @@ internal sealed class SimulatedRuns(World world, string node)
             SectionBytes = 128 << _random.Next(4),
             FileBytes = 512 << _random.Next(6),
         };
-
-    /// <summary>For a process that is no whole node.</summary>
-    public void Start(SimulatedProcess process, MemoryGuard memory, FaultyFileSystem disk)
-    {
-        var storage = new RunStorage(memory, fetch => world.Schedule(AnyTime(), process, fetch))
-        {
-            Sizes = DrawSizes(),
-            FoundDamage = damage =>
-            {
-                if (!_hadFlip)
-                    world.Fail($"{node} finds damage on a sound disk: {damage.Message}");
-            },
-        };
-        Drive(storage, process, disk, "/");
-    }
 
     /// <summary>Works on the runs of the replicas under a directory, until their process dies.</summary>
     public void Drive(RunStorage storage, SimulatedProcess process, FaultyFileSystem disk, string replicas)
@@ -95,7 +79,7 @@ internal sealed class SimulatedRuns(World world, string node)
         }
     }
 
-    public void NoteFlip() => NeedsScrub = _hadFlip = true;
+    public void NoteFlip() => NeedsScrub = true;
 
     /// <summary>The visible versions of a key, wherever they are.</summary>
     public static void History(RangeReplica replica, byte[] key, List<MvccVersion> into) =>

@@ -4,7 +4,8 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Transactions;
-using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Clients;
+using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Eventual;
 
@@ -12,125 +13,118 @@ namespace GrainDb.Simulation.Eventual;
 /// One client: reads and writes a few keys through any node, with the contexts that it was given, and records what it
 /// was told.
 /// </summary>
-internal sealed class EventualClient
+internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory history, ClientProcess process)
 {
     public static readonly string[] Keys = ["a", "b", "c", "d"];
 
     private static readonly string[] Names = ["p", "q", "r", "s", "t"];
-
     private const int MaxRepeats = 4;
 
-    private readonly EventualCluster _cluster;
-    private readonly EventualHistory _history;
-    private readonly Random _random;
-    private readonly SimulatedProcess _process;
+    private readonly EventualProfile _profile = cluster.Profile.Eventual!;
+    private readonly Random _random = process.Random;
     private readonly Dictionary<string, CausalContext> _seen = [];
-    private readonly string _name;
     private int _puts;
 
     /// <summary>The region of the present operation. Repetitions stay in it.</summary>
     private int _region;
 
-    public EventualClient(EventualCluster cluster, EventualHistory history, int number)
-    {
-        _cluster = cluster;
-        _history = history;
-        _name = $"client{number}";
-        _random = cluster.World.NewRandom(_name);
-        _process = new SimulatedProcess(cluster.World, _name, _random);
-        cluster.Network.Attach(_process);
-        _process.Start(RunAsync);
-    }
+    public ClientProcess Process => process;
 
     public bool IsDone { get; private set; }
 
     public int Succeeded { get; private set; }
 
-    private bool IsCounting => _cluster.Profile.Policy == ConflictPolicy.Counter;
+    private bool IsCounting => _profile.Policy == ConflictPolicy.Counter;
 
-    private EventualLevel Majority => _cluster.Profile.Regions == 1 ? EventualLevel.Quorum : EventualLevel.Local;
+    private EventualLevel Majority => _profile.Regions == 1 ? EventualLevel.Quorum : EventualLevel.Local;
 
-    private async Task RunAsync()
+    /// <summary>A key of a scenario, which no other client uses.</summary>
+    public string NewKey()
     {
-        while (_cluster.AreThingsBreaking)
+        history.ScenarioKeys.Add($"k{history.ScenarioKeys.Count}");
+        return history.ScenarioKeys[^1];
+    }
+
+    public Task PutAsync(string key, string node, EventualLevel level) => WriteAsync(key, node, level, CausalContext.None, delete: false);
+
+    public async Task DeleteAsync(string key, string node)
+    {
+        await ReadAsync(key, node, Majority);
+        if (_seen.TryGetValue(key, out var seen))
+            await WriteAsync(key, node, Majority, seen, delete: true);
+    }
+
+    public async Task RunAsync()
+    {
+        while (cluster.AreThingsBreaking)
         {
-            var key = Keys[_random.Next(_cluster.Profile.Keys)];
-            _region = _cluster.Profile.Regions == 1 ? 0 : _random.Next(_cluster.Profile.Regions);
+            var key = Keys[_random.Next(_profile.Keys)];
+            _region = _profile.Regions == 1 ? 0 : _random.Next(_profile.Regions);
             if (_random.Next(2) == 0)
-                await ReadAsync(key);
+                await ReadAsync(key, AnyNode(), AnyLevel());
             else if (IsCounting)
                 await IncrementAsync(key);
-            else if (_cluster.Profile.HasFields)
+            else if (_profile.HasFields)
                 await OperateAsync(key);
             else
                 await WriteAsync(key);
-            var pause = new TaskCompletionSource();
-            _cluster.World.Schedule(_cluster.Profile.LongestPause * _random.NextDouble(), _process, () =>
-                pause.TrySetResult()
-            );
-            await pause.Task;
+            await process.PauseUpToAsync(_profile.LongestPause.TotalSeconds);
         }
 
         IsDone = true;
     }
 
-    private async Task ReadAsync(string key)
+    private async Task ReadAsync(string key, string node, EventualLevel level)
     {
-        var node = AnyNode();
-        var level = AnyLevel();
-        var began = _cluster.World.Now;
-        var result = await _cluster.Network.CallAsync(
-            _process,
-            node.Name,
-            $"read {key}",
-            async () =>
-                await node.ReadAsync(Encoding.UTF8.GetBytes(key), level)
-                ?? EventualReadResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "")),
-            _cluster.Profile.Patience,
-            mayRepeat: false
-        );
+        var (began, timeout, bytes) = (cluster.World.Now, AnyTimeout(), Encoding.UTF8.GetBytes(key));
+        var result = await process.CallAsync(node, $"read {key}", timeout, there =>
+            there.Node.Partitions.Router.ReadAsync(EventualKeyspace.Name, bytes, level, timeout, CancellationToken.None));
         if (result is not { Failure: null })
             return;
         Succeeded++;
         var set = result.State.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(result.State);
-        _history.Read(key, set, began, Majorities.Of(level, _region));
+        history.Read(key, set, began, Majorities.Of(level, _region));
         _seen[key] = ContextOf(key, result.Context);
     }
 
-    private async Task WriteAsync(string key)
+    private Task WriteAsync(string key)
     {
         var seen =
-            _random.NextDouble() < _cluster.Profile.InformedShare && _seen.TryGetValue(key, out var context)
+            _random.NextDouble() < _profile.InformedShare && _seen.TryGetValue(key, out var context)
                 ? context
                 : CausalContext.None;
-        var delete = seen != CausalContext.None && _random.NextDouble() < _cluster.Profile.DeleteShare;
+        var delete = seen != CausalContext.None && _random.NextDouble() < _profile.DeleteShare;
+        return WriteAsync(key, AnyNode(), AnyLevel(), seen, delete);
+    }
+
+    private async Task WriteAsync(string key, string node, EventualLevel level, CausalContext seen, bool delete)
+    {
         var write = new EventualWrite
         {
             Key = Encoding.UTF8.GetBytes(key),
             Kind = delete ? EventualWriteKind.Delete : EventualWriteKind.Put,
             Value = delete
                 ? default
-                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}")),
+                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{process.Name}.{++_puts}")),
             Context = seen == CausalContext.None ? default : seen.Encode(),
         };
-        var level = AnyLevel();
-        _history.Attempt(key, seen.Seen, delete);
-        if (await SendAsync(write, level) is { Failure: null } result)
+        history.Attempt(key, seen.Seen, delete);
+        if (await SendAsync(node, write, level) is { Failure: null } result)
         {
             Succeeded++;
-            _history.Acknowledge(key, result, seen.Seen, Majorities.Of(level, _region), delete);
+            history.Acknowledge(key, result, seen.Seen, Majorities.Of(level, _region), delete);
         }
     }
 
     /// <summary>Writes or removes elements of a set, fields of a map, or a register.</summary>
     private async Task OperateAsync(string key)
     {
-        var policy = _cluster.Profile.Policy;
+        var policy = _profile.Policy;
         var deletes = _random.Next(12) == 0;
         var removes =
-            deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _cluster.Profile.DeleteShare);
+            deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _profile.DeleteShare);
         var seen =
-            removes && _random.NextDouble() < _cluster.Profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
+            removes && _random.NextDouble() < _profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
         string[] names =
             policy == ConflictPolicy.Register
                 ? [""]
@@ -138,7 +132,7 @@ internal sealed class EventualClient
         var value =
             policy == ConflictPolicy.ObservedRemoveSet || removes
                 ? default
-                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"));
+                : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{process.Name}.{++_puts}"));
         var action =
             removes ? CrdtAction.Remove
             : policy == ConflictPolicy.ObservedRemoveSet ? CrdtAction.Add
@@ -154,12 +148,12 @@ internal sealed class EventualClient
         };
         var level = AnyLevel();
         var operation = new FieldOperation(key, deletes ? null : names, removes, seen?.Seen);
-        _history.Fields.Attempt(operation);
-        var result = await SendAsync(write, level);
+        history.Fields.Attempt(operation);
+        var result = await SendAsync(AnyNode(), write, level);
         if (result is { Failure: null })
         {
             Succeeded++;
-            _history.Fields.Acknowledge(
+            history.Fields.Acknowledge(
                 operation,
                 result,
                 ContextOf(key, result.Context).Seen,
@@ -168,7 +162,7 @@ internal sealed class EventualClient
         }
         else if (result is { Failure.Outcome: Outcome.NotApplied })
         {
-            _history.Fields.Refuse(operation);
+            history.Fields.Refuse(operation);
         }
     }
 
@@ -181,15 +175,15 @@ internal sealed class EventualClient
             Kind = EventualWriteKind.Operate,
             Operation = CrdtOperation.Increment(by),
         };
-        var level = _cluster.Profile.LosesDisks ? Majority : AnyLevel();
-        var stamp = _cluster.Profile.Repeats
+        var level = _profile.LosesDisks ? Majority : AnyLevel();
+        var stamp = _profile.Repeats
             ? new IdempotencyStamp(
-                string.Create(CultureInfo.InvariantCulture, $"{_name}.{++_puts}"),
+                string.Create(CultureInfo.InvariantCulture, $"{process.Name}.{++_puts}"),
                 (UInt128)by,
                 default
             )
             : null;
-        var result = await SendAsync(write, level, stamp);
+        var result = await SendAsync(AnyNode(), write, level, stamp);
 
         // Whoever does not know asks again, and now and then somebody does who knows.
         for (
@@ -198,7 +192,7 @@ internal sealed class EventualClient
             again++
         )
         {
-            var later = await SendAsync(write, level, stamp);
+            var later = await SendAsync(AnyNode(), write, level, stamp);
             result =
                 result is { Failure: null }
                 || (result is not { Failure.Outcome: Outcome.NotApplied } && later is not { Failure: null })
@@ -208,24 +202,19 @@ internal sealed class EventualClient
 
         Succeeded += result is { Failure: null } ? 1 : 0;
         if (result is not { Failure.Outcome: Outcome.NotApplied })
-            _history.Increment(key, by, isKnown: result is { Failure: null });
+            history.Increment(key, by, isKnown: result is { Failure: null });
     }
 
     private Task<EventualWriteResult?> SendAsync(
+        string node,
         EventualWrite write,
         EventualLevel level,
         IdempotencyStamp? stamp = null
     )
     {
-        var node = AnyNode();
-        return _cluster.Network.CallAsync(
-            _process,
-            node.Name,
-            $"{write.Kind}",
-            () => new ValueTask<EventualWriteResult>(node.WriteAsync(write, level, stamp)),
-            _cluster.Profile.Patience,
-            mayRepeat: false
-        );
+        var (timeout, none) = (AnyTimeout(), CancellationToken.None);
+        return process.CallAsync(node, $"{write.Kind} {Encoding.UTF8.GetString(write.Key.Span)}", timeout, there =>
+            there.Node.Partitions.Router.WriteAsync(EventualKeyspace.Name, write, level, stamp, timeout, none));
     }
 
     private static CausalContext ContextOf(string key, ReadOnlyMemory<byte> encoded) =>
@@ -233,14 +222,12 @@ internal sealed class EventualClient
             ? context
             : throw new InvalidOperationException(problem);
 
-    private EventualNode AnyNode()
-    {
-        var perRegion = _cluster.Nodes.Count / _cluster.Profile.Regions;
-        return _cluster.Nodes[(_region * perRegion) + _random.Next(perRegion)];
-    }
+    private TimeSpan AnyTimeout() => TimeSpan.FromSeconds(process.Any([0.1, 0.1, 0.6, 2]));
+
+    private string AnyNode() => cluster.Names[(_region * _profile.NodesPerRegion) + _random.Next(_profile.NodesPerRegion)];
 
     private EventualLevel AnyLevel() =>
-        _random.Next(_cluster.Profile.Regions == 1 ? 6 : 10) switch
+        _random.Next(_profile.Regions == 1 ? 6 : 10) switch
         {
             0 => EventualLevel.One,
             1 => EventualLevel.All,

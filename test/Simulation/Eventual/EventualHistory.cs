@@ -41,9 +41,8 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
         bool Deletes
     );
 
-    public int Writes => _acknowledged.Count;
-
-    public int Reads { get; private set; }
+    /// <summary>Keys whose writes no lost disk has had alone, so they survive at any level.</summary>
+    public List<string> ScenarioKeys { get; } = [];
 
     /// <summary>
     /// A write is about to be made; it may take the place of whatever its context has seen from now on, whatever its
@@ -69,7 +68,6 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     /// <summary>A read by a majority that began at a time.</summary>
     public void Read(string key, DottedSet set, long began, Majorities reached)
     {
-        Reads++;
         if (profile.HasFields)
         {
             Fields.Read(key, set, began, reached);
@@ -128,7 +126,7 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
 
         foreach (
             var write in _acknowledged.Where(write =>
-                write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks)
+                write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks || ScenarioKeys.Contains(key))
             )
         )
         {

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.State;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Networks;
 
@@ -10,29 +10,32 @@ namespace GrainDb.Simulation.Eventual;
 /// <summary>What one seed tries: chosen once, from the seed.</summary>
 internal sealed record EventualProfile
 {
-    public required ConflictPolicy Policy { get; init; }
+    public ConflictPolicy Policy { get; init; }
 
     /// <summary>Whether keys are sets, maps or registers.</summary>
     public bool HasFields =>
         Policy is ConflictPolicy.ObservedRemoveSet or ConflictPolicy.LastWriterWinsMap or ConflictPolicy.Register;
 
     /// <summary>Whether hints count for writes: then no read is promised to see what was acknowledged.</summary>
-    public required bool Sloppy { get; init; }
+    public bool Sloppy { get; init; }
 
-    public required LinkFaults Network { get; init; }
+    public LinkFaults Network { get; init; } = LinkFaults.Good;
 
-    public required bool Cuts { get; init; }
+    public bool Cuts { get; init; }
 
-    public required bool Crashes { get; init; }
+    public bool Crashes { get; init; }
 
-    public required bool LosesDisks { get; init; }
+    public bool LosesDisks { get; init; }
 
-    public required bool Moves { get; init; }
+    /// <summary>Whether volumes go away and come back. A replica that is replaced meanwhile is like lost.</summary>
+    public bool HasAbsences { get; init; }
 
-    public required bool Rounds { get; init; }
+    public bool Moves { get; init; }
+
+    public bool Rounds { get; init; }
 
     /// <summary>Largest error of a wall clock, and how far one jumps.</summary>
-    public required TimeSpan WallOffset { get; init; }
+    public TimeSpan WallOffset { get; init; }
 
     /// <summary>Instead of chance.</summary>
     public EventualScenario Scenario { get; init; }
@@ -40,14 +43,15 @@ internal sealed record EventualProfile
     /// <summary>How many regions hold replicas.</summary>
     public int Regions { get; init; } = 1;
 
+    public int NodesPerRegion => Regions == 1 ? 5 : 4;
+
+    public int Partitions { get; init; } = 1;
+
     /// <summary>Keys that the clients use.</summary>
     public int Keys { get; init; } = 4;
 
     /// <summary>Longest pause of a client between two operations.</summary>
     public TimeSpan LongestPause { get; init; } = TimeSpan.FromMilliseconds(300);
-
-    /// <summary>How long a client waits for an answer.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>
     /// Part of the writes that say what their client has seen. What they have seen is not looked for any more.
@@ -58,9 +62,9 @@ internal sealed record EventualProfile
     public double DeleteShare { get; init; } = 1.0 / 3;
 
     /// <summary>
-    /// Average time between two comparisons of a node's replicas with the others, and between two rounds that forget.
+    /// The time between two comparisons of a node's replicas with the others, and between two rounds that forget.
     /// </summary>
-    public TimeSpan CareInterval { get; init; } = TimeSpan.FromSeconds(4);
+    public TimeSpan CareInterval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Whether increments carry idempotency keys and are repeated. Not where a move changes who coordinates a key, nor
@@ -68,11 +72,9 @@ internal sealed record EventualProfile
     /// </summary>
     public bool Repeats => !Moves && !LosesDisks;
 
-    public IdempotencyBounds Idempotency { get; init; } = IdempotencyBounds.Default;
+    public static TimeSpan Duration => TimeSpan.FromSeconds(12);
 
-    public TimeSpan Duration => TimeSpan.FromSeconds(20);
-
-    public EventualOptions Options { get; init; } =
+    public EventualOptions Options { get => field with { CompareInterval = CareInterval, RoundInterval = CareInterval, TombstoneAge = Rounds ? TimeSpan.Zero : TimeSpan.FromDays(1) }; init; } =
         new()
         {
             BytesPerSecond = 64 << 20,
@@ -84,14 +86,33 @@ internal sealed record EventualProfile
 
     public GroupCommitOptions GroupCommit { get; init; } = new(MaxPendingBytes: 1 << 20, MaxPendingRecords: 64);
 
-    /// <summary>Whether nodes move their versions to runs.</summary>
-    public bool HasRuns { get; init; }
-
-    /// <summary>Whether disks refuse to delete files in use, and to replace open ones, as Windows does.</summary>
-    public bool IsWindows { get; init; }
-
     /// <summary>The room of a node for hints, and how long it keeps one; null for more than a run needs.</summary>
     public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
+
+    public HintStoreOptions Bound(HintStoreOptions options) =>
+        HintBounds is var (bytes, age) ? options with { MaxBytes = bytes, MaxTargetBytes = bytes / 2, MaxAge = age } : options;
+
+    /// <summary>The cluster around the keyspace. Its control plane is as small and quiet as it can be.</summary>
+    public Profile ToCluster()
+    {
+        Trouble[] cuts = Cuts ? [Trouble.OneWayCut, Trouble.Partition, Trouble.Isolate, Trouble.Pause] : [];
+        Trouble[] crashes = Crashes ? [Trouble.Kill, Trouble.PowerLoss, Trouble.SyncFailure, Trouble.DiskFull] : [];
+        var places = Enumerable.Range(0, Regions == 1 ? 0 : Regions * NodesPerRegion);
+        return Profile.WithFixedRanges(Regions * NodesPerRegion) with
+        {
+            Eventual = this,
+            CatalogVoters = 1,
+            Control = new() { PingInterval = TimeSpan.FromSeconds(2) },
+            CallTimeout = TimeSpan.FromSeconds(1),
+            Regions = [.. places.Select(place => RegionLayout.NameOf(place / NodesPerRegion))],
+            Network = Network,
+            GroupCommit = GroupCommit,
+            HasAbsences = HasAbsences,
+            CrashPerFileOperation = Crashes ? 0.001 : 0,
+            TroubleInterval = TimeSpan.FromSeconds(1),
+            Troubles = cuts.Concat(crashes).Append(Trouble.Checkpoint).ToDictionary(trouble => trouble, _ => 1.0),
+        };
+    }
 
     /// <summary>In a quarter of the runs that follow no scenario: the same with bounds that the run reaches.</summary>
     /// <param name="random">Its own, so that the rest of the mixture does not depend on these choices.</param>
@@ -139,7 +160,7 @@ internal sealed record EventualProfile
             };
         if (scenario is { } chosen and not EventualScenario.None)
             return OfScenario(chosen, random) with { Policy = policy ?? ConflictPolicy.Siblings };
-        var sloppy = random.Next(4) == 0;
+        var (sloppy, hasAbsences) = (random.Next(4) == 0, random.Next(5) == 0);
         return new()
         {
             Policy = policy
@@ -172,7 +193,9 @@ internal sealed record EventualProfile
             },
             Cuts = random.Next(3) > 0,
             Crashes = random.Next(3) > 0,
-            LosesDisks = random.Next(2) == 0,
+            LosesDisks = hasAbsences || random.Next(3) == 0,
+            HasAbsences = hasAbsences,
+            Partitions = 1 + random.Next(3),
             Moves = random.Next(3) == 0,
             Rounds = random.Next(3) > 0,
             WallOffset = random.Next(3) switch
@@ -201,17 +224,14 @@ internal sealed record EventualProfile
                 },
                 _ => LinkFaults.Good,
             },
-            Cuts = false,
-            Crashes = false,
-            LosesDisks = scenario is EventualScenario.LostWitness or EventualScenario.LostCoordinator,
-            Moves = scenario == EventualScenario.CutOffMove,
+            HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory ? (2, TimeSpan.FromHours(1)) : null,
+            LosesDisks = scenario is EventualScenario.LostWitness or EventualScenario.LostCoordinator or EventualScenario.ReturningDirectory,
+            Moves = scenario is EventualScenario.CutOffMove or EventualScenario.LeavingWriter,
             Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
-            WallOffset = TimeSpan.Zero,
             Keys = 1 + random.Next(2),
             LongestPause = TimeSpan.FromMilliseconds(60),
-            Patience = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 1 : 4),
             InformedShare = scenario == EventualScenario.Forgetting ? 0.8 : 0.15,
             DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : 1.0 / 3,
-            CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.5 : 4),
+            CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.3 : 1.5),
         };
 }

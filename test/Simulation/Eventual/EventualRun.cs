@@ -1,7 +1,7 @@
 using System.Text;
-using GrainDb.Engine.Eventual;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
 
@@ -13,14 +13,18 @@ namespace GrainDb.Simulation.Eventual;
 /// <param name="Succeeded">Operations that succeeded.</param>
 /// <param name="Moves">Moves that were finished.</param>
 /// <param name="LostDisks">Disks that were lost.</param>
-/// <param name="Forgotten">Keys that replicas forgot.</param>
+/// <param name="LostJournals">Journals that were lost.</param>
+/// <param name="HadAbsences">Whether volumes went away.</param>
+/// <param name="Collections">Rounds that forgot tombstones.</param>
 internal sealed record EventualRunResult(
     int Seed,
     IReadOnlyList<string> Violations,
     int Succeeded,
     int Moves,
     int LostDisks,
-    long Forgotten
+    int LostJournals,
+    bool HadAbsences,
+    int Collections
 );
 
 /// <summary>
@@ -29,8 +33,6 @@ internal sealed record EventualRunResult(
 /// </summary>
 internal static class EventualRun
 {
-    private static readonly TimeSpan RestWithin = TimeSpan.FromSeconds(120);
-
     /// <param name="seed">The seed.</param>
     /// <param name="scenario">The scenario that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
@@ -48,69 +50,59 @@ internal static class EventualRun
         var profile = EventualProfile
             .Draw(world.NewRandom("profile"), scenario, policy)
             .WithAnyBounds(world.NewRandom("bounds"), isTiny);
-        profile = profile with
+        using var cluster = new SimulatedCluster(world, profile.ToCluster() with
         {
-            Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")).Bounds,
+            Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
             HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
             IsWindows = isTiny != false && world.NewRandom("windows").Next(4) == 0,
-        };
-        var cluster = new EventualCluster(world, profile);
-        var history = new EventualHistory(world, profile);
-        List<EventualClient> clients =
-        [
-            .. Enumerable.Range(1, 4).Select(number => new EventualClient(cluster, history, number)),
-        ];
-        if (scenario is null && isTiny != false && world.NewRandom("memory").Next(5) == 0)
-            SimulatedMemory.Squeeze(world, [.. cluster.Nodes.Select(node => node.Memory)], () =>
-                cluster.AreThingsBreaking
-            );
-        world.RunUntil(() => false, profile.Duration);
+        });
+        var (keyspace, history) = (new EventualKeyspace(cluster), new EventualHistory(world, profile));
+        keyspace.Create(firstPlace: 1);
+        BeginTroubles(cluster, maySqueeze: scenario is null && isTiny != false);
+        var clients = Enumerable.Range(1, 4).Select(NewClient).ToList();
+        clients.ForEach(client => client.Process.Start(client.RunAsync));
+        var course = new EventualScenarios(cluster, keyspace, NewClient(0));
+        course.Run();
         cluster.Mend();
-        if (
-            !world.RunUntil(() => clients.TrueForAll(client => client.IsDone) && cluster.IsAtRest(), RestWithin)
-            && world.Failures.Count == 0
-        )
-            world.Fail(
-                $"the mended replicas do not become equal within {RestWithin.TotalSeconds} s:\n{cluster.Describe()}"
-            );
-        if (world.Failures.Count == 0)
-            Judge(cluster, history);
-        return new(
-            seed,
-            [.. world.Failures],
-            clients.Sum(client => client.Succeeded),
-            cluster.Moves,
-            cluster.LostDisks,
-            cluster.Forgotten
-        );
+        var rests = cluster.Until(() => clients.TrueForAll(client => client.IsDone) && keyspace.Wake() && keyspace.IsAtRest, SimulatedCluster.EndsWithin);
+        cluster.Expect(rests, $"the mended replicas do not become equal in time: {keyspace}");
+        if (!cluster.HasFailed)
+            Judge(cluster, keyspace, history);
+        return new(seed, [.. world.Failures], clients.Sum(client => client.Succeeded), cluster.Checks.Moves, course.LostDisks, course.LostJournals, profile.HasAbsences, cluster.Machines.Sum(node => node.Collections));
+
+        EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"));
     }
 
-    private static void Judge(EventualCluster cluster, EventualHistory history)
+    private static void BeginTroubles(SimulatedCluster cluster, bool maySqueeze)
     {
-        var replicas = cluster.Newest.Members.Select(member => cluster.Node(member.Node).Find(member.Id)!).ToList();
-        List<ConflictRecord> conflicts =
-        [
-            .. replicas
-                .SelectMany(replica => replica.GetConflicts(Lsn.Zero, int.MaxValue))
-                .Select(conflict => conflict.Record),
-        ];
-        foreach (var key in EventualClient.Keys)
+        var world = cluster.World;
+        cluster.BeginTroubles();
+        if (cluster.Profile.Eventual!.Scenario is not (EventualScenario.None or EventualScenario.Regions))
+            return;
+        _ = new Troublemaker(cluster);
+        if (cluster.Profile.HasAbsences)
+            _ = new VolumeTroubles(cluster);
+        if (world.NewRandom("roles").Next(3) == 0)
+            new Deactivations(cluster).Next();
+        if (maySqueeze && world.NewRandom("memory").Next(5) == 0)
+            SimulatedMemory.Squeeze(world, [.. cluster.Machines.Select(node => node.Memory)], () => cluster.AreThingsBreaking);
+    }
+
+    private static void Judge(SimulatedCluster cluster, EventualKeyspace keyspace, EventualHistory history)
+    {
+        var replicas = keyspace.Partitions.SelectMany(keyspace.ReplicasOf).ToList();
+        var conflicts = replicas.SelectMany(replica => replica!.GetConflicts(Lsn.Zero, int.MaxValue)).Select(conflict => conflict.Record).ToList();
+        var map = cluster.Catalog.FindKeyspace(EventualKeyspace.Name)!;
+        foreach (var key in EventualClient.Keys.Concat(history.ScenarioKeys))
         {
-            var states = replicas.Select(replica => StateOf(cluster, replica, key)).ToList();
+            var bytes = Encoding.UTF8.GetBytes(key);
+            var row = map.Find(map.RoutingKeyOf(bytes).Span);
+            var states = keyspace.ReplicasOf(row).Select(each => EventualKeyspace.StateOf(each!, row, bytes)).ToList();
             if (states.Distinct().Count() > 1)
                 cluster.World.Fail($"{key} differs although the trees do not: {string.Join(" | ", states)}");
             history.JudgeEnd(key, states[0], conflicts);
         }
 
-        if (!replicas.TrueForAll(replica => replica.VerifyTree()))
-            cluster.World.Fail("a tree is not that of its states");
-    }
-
-    private static DottedSet StateOf(EventualCluster cluster, EventualReplica replica, string key)
-    {
-        var state = replica
-            .Read(new StateRequest(replica.Id, cluster.Newest.Version, Encoding.UTF8.GetBytes(key)))
-            .State;
-        return state.IsEmpty ? DottedSet.Empty : DottedSetCodec.Decode(state);
+        cluster.Expect(replicas.TrueForAll(replica => replica!.VerifyTree()), "a tree is not that of its states");
     }
 }

@@ -27,8 +27,17 @@ internal enum EventualScenario
     /// <summary>The same, and keys are deleted and forgotten all the while.</summary>
     Forgetting,
 
-    /// <summary>All machines stop at once, again and again.</summary>
+    /// <summary>All replicas stop at once, again and again.</summary>
     PowerLoss,
+
+    /// <summary>A replica is cut off as it leaves. It takes a write that gets no hint, and misses a deletion.</summary>
+    LeavingWriter,
+
+    /// <summary>
+    /// A node runs with an empty directory for a while. Its own comes back with the only copy of a write, or with a key
+    /// whose deletion the others have forgotten.
+    /// </summary>
+    ReturningDirectory,
 
     /// <summary>
     /// Chance, with three replicas in each of two or three regions that are cut off from each other again and again.

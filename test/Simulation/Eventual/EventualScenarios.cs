@@ -1,151 +1,216 @@
-using GrainDb.Simulation.Core;
-using GrainDb.Simulation.Disks;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Planning;
+using GrainDb.Engine.Wal.Journals;
+using GrainDb.Interfaces.Eventual;
+using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Eventual;
 
-/// <summary>Carries one scenario out again and again while things break.</summary>
-internal sealed class EventualScenarios
+/// <summary>
+/// Follows a scenario again and again, or moves replicas and loses disks by chance. The first node has the catalog's
+/// only replica, so it keeps its disk.
+/// </summary>
+internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspace keyspace, EventualClient client)
 {
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private readonly EventualProfile _profile = cluster.Profile.Eventual!;
+    private readonly Random _random = cluster.World.NewRandom("course");
 
-    private readonly EventualCluster _cluster;
-    private readonly Random _random;
-    private readonly SimulatedProcess _process;
+    public int LostDisks { get; private set; }
 
-    public EventualScenarios(EventualCluster cluster)
+    public int LostJournals { get; private set; }
+
+    private RangeDescriptor Row => keyspace.Partitions[0];
+
+    /// <summary>A hint is one copy of what it has counted for. With two disks lost there may be none.</summary>
+    private bool MayLoseDisk =>
+        keyspace is { IsWhole: true, IsMoving: false } && (!_profile.Sloppy || LostDisks + LostJournals == 0)
+        && cluster.Machines.All(node => node.Absence is null);
+
+    public void Run()
     {
-        _cluster = cluster;
-        _random = cluster.World.NewRandom("course");
-        _process = new SimulatedProcess(cluster.World, "scenario", _random);
-        if (
-            cluster.Profile.Scenario
-            is not (EventualScenario.None or EventualScenario.Crowd or EventualScenario.Forgetting)
-        )
-            _process.Start(RunAsync);
-    }
-
-    private async Task RunAsync()
-    {
-        while (_cluster.AreThingsBreaking)
+        while (!cluster.HasFailed && cluster.World.Elapsed - cluster.TroublesBegan < EventualProfile.Duration)
         {
-            _cluster.Network.Heal();
-            if (!await UntilAsync(() => _cluster is { IsWhole: true, Newest.IsJoint: false }))
-                continue;
-            await DelayAsync(_random.Next(500));
-            List<EventualNode> members =
-            [
-                .. _cluster.Newest.Members.Select(member => _cluster.Node(member.Node)).OrderBy(_ => _random.Next()),
-            ];
-            await (
-                _cluster.Profile.Scenario switch
-                {
-                    EventualScenario.LostWitness => LostWitnessAsync(members),
-                    EventualScenario.LostCoordinator => LostCoordinatorAsync(members),
-                    EventualScenario.PowerLoss => PowerLossAsync(),
-                    _ => CutOffMoveAsync(),
-                }
-            );
+            Wait(100, 600);
+            if (_profile.Scenario is EventualScenario.None or EventualScenario.Regions)
+                ByChance();
+            else if (Until(() => keyspace is { IsWhole: true, IsMoving: false }))
+                Follow([.. Row.Nodes.OrderBy(_ => _random.Next())]);
         }
     }
 
-    private async Task LostWitnessAsync(List<EventualNode> members)
+    private void Follow(string[] members)
+    {
+        Action<string[]>? scenario = _profile.Scenario switch
+        {
+            EventualScenario.LostWitness => LostWitness,
+            EventualScenario.LostCoordinator => LostCoordinator,
+            EventualScenario.CutOffMove => CutOffMove,
+            EventualScenario.LeavingWriter => LeavingWriter,
+            EventualScenario.ReturningDirectory => ReturningDirectory,
+            EventualScenario.Forgetting => Forgetting,
+            EventualScenario.PowerLoss => PowerLoss,
+            _ => null,
+        };
+        scenario?.Invoke(members);
+        cluster.Network.Heal();
+    }
+
+    private void ByChance()
+    {
+        var row = cluster.Any(keyspace.Partitions);
+        var node = cluster.Any(row.Nodes);
+        switch (_random.Next(8))
+        {
+            case 0 when _profile.LosesDisks:
+                LoseDisk(node);
+                break;
+            case 1 when _profile.Moves:
+                Move(row, node);
+                break;
+            case 2 or 3 when node != cluster.Names[0]:
+                cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
+                break;
+            case 4 or 5 when _profile.Regions > 1:
+                CutRegion(cluster.MachineOf(node).Region);
+                break;
+        }
+    }
+
+    /// <summary>The nodes notice the cut after a while.</summary>
+    private void CutRegion(string region)
+    {
+        CutOff([.. cluster.Names.Where(name => cluster.MachineOf(name).Region == region)]);
+        Wait(0, 700);
+        cluster.Members.Separate(region);
+        Wait(500, 3000);
+        cluster.Network.Heal();
+        cluster.Members.Separate(region: null);
+    }
+
+    private void LostWitness(string[] members)
     {
         CutOff(members[1]);
-        await DelayAsync(300 + _random.Next(500));
-        if (!_cluster.AreThingsBreaking || !_cluster.IsWhole)
-            return;
-        _cluster.LoseDisk(members[0]);
-        _cluster.Network.Heal();
+        Wait(300, 800);
+        LoseDisk(members[0]);
+        cluster.Network.Heal();
         CutOff(members[2]);
-        await DelayAsync(500 + _random.Next(1500));
+        Wait(1000, 3000);
     }
 
-    private async Task LostCoordinatorAsync(List<EventualNode> members)
+    private void LostCoordinator(string[] members)
     {
-        if (_cluster.LostDisks > 0)
-        {
-            await DelayAsync(1000);
+        CutOff(members[1..]);
+        Wait(1000, 3000);
+        LoseDisk(members[0]);
+    }
+
+    private void PowerLoss(string[] members)
+    {
+        Wait(500, 2000);
+        Array.ForEach(members, name => cluster.MachineOf(name).LosePowerAndRestart());
+    }
+
+    /// <summary>An operator asks for comparisons, so that a failed one causes no pause between the rounds.</summary>
+    private void Forgetting(string[] members) => cluster[Row.Replicas[0].Node].Node.Partitions.Repair.Request(Row.Id);
+
+    private void CutOffMove(string[] members)
+    {
+        if (!MoveUntilCopied(members[0]))
             return;
-        }
-
-        foreach (var other in members.Skip(1))
-            Cut(members[0], other);
-        await DelayAsync(1000 + _random.Next(2000));
-        if (_cluster.AreThingsBreaking && _cluster.IsWhole)
-            _cluster.LoseDisk(members[0]);
+        CutOff(members[..2]);
+        Wait(500, 1200);
+        cluster.Network.Heal();
+        CutOff(members[1]);
+        Wait(500, 2000);
     }
 
-    private async Task PowerLossAsync()
+    private void LeavingWriter(string[] members)
     {
-        await DelayAsync(500 + _random.Next(2000));
-        foreach (var node in _cluster.Nodes.Where(node => node.IsUp))
-        {
-            node.Crash(CrashOutcome.LoseUnsynced);
-            node.Start();
-        }
-    }
-
-    private async Task CutOffMoveAsync()
-    {
-        _cluster.Move();
-        var before = _cluster.Newest;
-        if (!before.IsJoint || !await UntilAsync(() => _cluster.IsWhole))
+        var (only, deleted) = (client.NewKey(), client.NewKey());
+        Await(() => client.PutAsync(deleted, members[1], EventualLevel.All));
+        if (!MoveUntilCopied(members[0]))
             return;
-        List<EventualNode> staying =
-        [
-            .. before
-                .Members.Intersect(before.Incoming)
-                .Select(member => _cluster.Node(member.Node))
-                .OrderBy(_ => _random.Next()),
-        ];
-        var leaving = _cluster.Node(before.Members.Except(before.Incoming).Single().Node);
-        foreach (var node in _cluster.Nodes.Where(node => node != staying[0] && node != leaving))
-        {
-            Cut(staying[0], node);
-            Cut(leaving, node);
-        }
+        CutOff(members[0]);
+        Await(() => client.PutAsync(only, members[0], EventualLevel.One));
+        Await(() => client.DeleteAsync(deleted, members[1]));
+        Wait(2000, 4000);
+    }
 
-        await DelayAsync(300 + _random.Next(700));
-        if (!_cluster.AreThingsBreaking)
+    private void ReturningDirectory(string[] members)
+    {
+        var (node, key) = (cluster.MachineOf(members[0]), client.NewKey());
+        var forgets = _profile.Rounds;
+        if (!forgets)
+            CutOff(node.Name);
+        Await(() => client.PutAsync(key, node.Name, forgets ? EventualLevel.All : EventualLevel.One));
+        var earlier = node.Disk;
+        node.Wipe();
+        node.Start();
+        cluster.Network.Heal();
+        Until(() => keyspace.IsWhole);
+        if (forgets)
+            Await(() => client.DeleteAsync(key, members[1]));
+        Wait(0, 3000);
+        Until(() => keyspace.IsWhole);
+        node.PutBack(earlier);
+        node.Start();
+    }
+
+    /// <summary>A node loses its whole disk, or only its journal.</summary>
+    private void LoseDisk(string name)
+    {
+        if (!MayLoseDisk)
             return;
-        _cluster.Network.Heal();
-        CutOff(staying[0]);
-        _cluster.FinishMove();
-        await DelayAsync(500 + _random.Next(1500));
-    }
-
-    private void CutOff(EventualNode node)
-    {
-        foreach (var other in _cluster.Nodes.Where(other => other != node))
-            Cut(node, other);
-    }
-
-    private void Cut(EventualNode node, EventualNode other)
-    {
-        _cluster.Network.Cut(node.Name, other.Name);
-        _cluster.Network.Cut(other.Name, node.Name);
-    }
-
-    private Task DelayAsync(int milliseconds) => DelayAsync(TimeSpan.FromMilliseconds(milliseconds));
-
-    private Task DelayAsync(TimeSpan delay)
-    {
-        var passed = new TaskCompletionSource();
-        _cluster.World.Schedule(delay, _process, passed.SetResult);
-        return passed.Task;
-    }
-
-    private async Task<bool> UntilAsync(Func<bool> condition)
-    {
-        var end = _cluster.World.Now + Patience.Ticks;
-        while (_cluster.AreThingsBreaking && _cluster.World.Now < end)
+        var node = cluster.MachineOf(name);
+        if (name != cluster.Names[0] && _random.Next(2) == 0)
         {
-            if (condition())
-                return true;
-            await DelayAsync(Step);
+            LostDisks++;
+            node.Wipe();
+        }
+        else
+        {
+            LostJournals++;
+            node.LosePower();
+            node.Disk.Delete(Path.Combine(node.Settings.DataDirectory, Journal.FileName));
         }
 
-        return false;
+        node.Start();
     }
+
+    /// <summary>Asks for another node of the same region, as the planner does, also during a move.</summary>
+    private void Move(RangeDescriptor row, string from)
+    {
+        var spare = cluster.Machines.Skip(_profile.Regions == 1 ? 1 : 0).Where(node => node.Region == cluster.MachineOf(from).Region && row.On(node.Name) is null);
+        string[] target = [.. row.Nodes.Select(name => name == from ? cluster.Any(spare).Name : name)];
+        cluster.Begin(cluster.Machines[0].Program, node =>
+            node.Catalog.UpdateAsync(view => OperationRows.RowsOf(view, new(view.FindRange(row.Id)!, target, default), operation: ""), CancellationToken.None));
+    }
+
+    private bool MoveUntilCopied(string from)
+    {
+        Move(Row, from);
+        return Until(() => cluster.Catalog.FindMove(Row.Id) is { Incoming: not null } && keyspace.IsWhole);
+    }
+
+    /// <summary>Clients still reach both sides.</summary>
+    private void CutOff(params string[] side)
+    {
+        foreach (var (near, far) in side.SelectMany(_ => cluster.Names.Except(side), (near, far) => (near, far)))
+        {
+            cluster.Network.Cut(near, far);
+            cluster.Network.Cut(far, near);
+        }
+    }
+
+    private void Await(Func<Task> request)
+    {
+        Task? running = null;
+        client.Process.Start(() => running = request());
+        Until(() => running!.IsCompleted);
+    }
+
+    private void Wait(int least, int most) => cluster.Wait(TimeSpan.FromMilliseconds(_random.Next(least, most)));
+
+    private bool Until(Func<bool> condition) => cluster.Until(condition, TimeSpan.FromSeconds(10));
 }

@@ -35,6 +35,8 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public long MemoryBudgetBytes => long.MaxValue;
 
+    public long TransitBytes => long.MaxValue;
+
     public TimeSpan MaintenanceInterval => TimeSpan.FromSeconds(1);
 
     public TimeSpan ShortestCollectionInterval => TimeSpan.FromSeconds(30);

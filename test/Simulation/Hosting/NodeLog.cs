@@ -13,6 +13,8 @@ namespace GrainDb.Simulation.Hosting;
 internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogger, ILoggerFactory
 {
     private const int BrokenReplica = 1300;
+    private const int BrokenPartition = 2100;
+    private const int Forgotten = 2111;
     private const int DamagedRun = 1150;
     private const int NotReaped = 2700;
 
@@ -36,7 +38,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning || process.World.Trace.IsOn;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information || process.World.Trace.IsOn;
 
     public void Log<TState>(
         LogLevel logLevel,
@@ -50,9 +52,10 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
             return;
         if (process.World.Trace.IsOn)
             machine.Trace($"[{eventId.Id}] {formatter(state, exception)} {exception?.Message}");
+        machine.Collections += eventId.Id == Forgotten ? 1 : 0;
         var isExplained = eventId.Id switch
         {
-            BrokenReplica or DamagedRun => IsExplained(formatter(state, exception)),
+            BrokenReplica or BrokenPartition or DamagedRun => IsExplained(formatter(state, exception)),
             NotReaped => !Names(formatter(state, exception), "Exception:"), // the reaper passes it on as text
             _ => exception is null || (IsExpected(exception) && IsExplained(exception.Message)),
         };

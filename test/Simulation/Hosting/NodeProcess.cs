@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
@@ -46,6 +47,7 @@ internal sealed class NodeProcess
                 Storage = machine.Settings,
                 Replication = profile.Replication,
                 Control = profile.Control,
+                Eventual = profile.Eventual?.Options ?? EventualOptions.Default,
                 Bounds = profile.Bounds with
                 {
                     Journal = TinyJournal.Draw(random),
@@ -53,6 +55,7 @@ internal sealed class NodeProcess
                     {
                         Crowd = random.Next(3) == 0 ? 3 : 1,
                         AppendTimeout = profile.Replication.LeaseDuration,
+                        MergeTimeout = SimulatedCalls.ReplicaTimeout,
                         RequestTimeout = profile.CallTimeout,
                         EnvelopeBytes = 512 << random.Next(6),
                     },
@@ -66,6 +69,7 @@ internal sealed class NodeProcess
                 Nodes = Calls,
                 TransportOf = transport.Of,
                 Carrier = transport,
+                EventualCarrier = Calls,
                 CoordinatorsOf = _ => Coordinators,
                 Secrets = () => (ulong)random.NextInt64(),
                 OnTransactionAnswered = static (_, _) => { },
@@ -75,6 +79,7 @@ internal sealed class NodeProcess
                 {
                     Leaders = host => new WatchedLeaders(cluster, this, host),
                     Catalog = view => new WatchedCatalog(cluster, this, view),
+                    Hints = options => profile.Eventual!.Bound(options),
                 },
             }
         );
@@ -124,7 +129,10 @@ internal sealed class NodeProcess
         }
 
         Node.StartReplicas();
-        foreach (var loop in Node.Loops.Except(_cluster.Profile.IndexBatch > 0 ? [] : Node.Queries.Loops))
+        if (_cluster.Profile.Eventual is not null)
+            Process.Start(Node.Partitions.Hints.TryOpenAsync);
+        var loops = Node.Loops.Except(_cluster.Profile.Eventual is null ? Node.Partitions.Loops : []);
+        foreach (var loop in loops.Except(_cluster.Profile.IndexBatch > 0 ? [] : Node.Queries.Loops))
             Process.Start(() => loop.StartAsync(Calls.Scheduler, CancellationToken.None));
         Process.Start(JoinAsync);
         PingAll();

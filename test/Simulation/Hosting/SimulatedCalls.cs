@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
+using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -14,9 +16,12 @@ using GrainDb.Simulation.Cluster;
 namespace GrainDb.Simulation.Hosting;
 
 /// <summary>Carries a node's calls over the simulated network.</summary>
-internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, Random random) : INodes
+internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, Random random) : INodes, IEventualCarrier
 {
     public const string Fence = "fence a transaction";
+
+    /// <summary>Of a message between eventual replicas.</summary>
+    public static readonly TimeSpan ReplicaTimeout = TimeSpan.FromMilliseconds(400);
 
     public string Self => own.Name;
 
@@ -144,8 +149,11 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
     public Task<Failure?> GiveUpAsync(string node, RangeId range, KeyGap[] gaps) =>
         CallAsync(node, "give up", there => there.Node.Repairs.Damaged.GiveUpAsync(range, gaps));
 
+    Task<T> IEventualCarrier.CallAsync<T>(string node, RangeId partition, object request) =>
+        CallAsync(node, request, there => (Task<T>)there.Node.Partitions.AnswerAsync(partition, request), isBetweenReplicas: request is not (CoordinateWrite or CoordinateRead));
+
     /// <summary>Throws what the other node has thrown, or a failure of the call.</summary>
-    public async Task<T> CallAsync<T>(string node, object what, Func<NodeProcess, Task<T>> handle)
+    public async Task<T> CallAsync<T>(string node, object what, Func<NodeProcess, Task<T>> handle, bool isBetweenReplicas = false)
     {
         if (!Health[node].IsUp)
             throw new NodeDownException(node);
@@ -154,8 +162,8 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
             node,
             what,
             HandleAsync,
-            cluster.Profile.CallTimeout,
-            mayRepeat: what is RangeMessage { MayRepeat: true }
+            isBetweenReplicas ? ReplicaTimeout : cluster.Profile.CallTimeout,
+            mayRepeat: isBetweenReplicas || what is RangeMessage { MayRepeat: true }
         );
         return answer is { Thrown: null }
             ? (T)answer.Result!

@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Interfaces.Eventual;
-using GrainDb.Simulation.Disks;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Eventual;
 
 namespace GrainDb.Simulation.Transcripts;
 
@@ -11,10 +12,11 @@ internal static class EventualTranscripts
     {
         var key = Encoding.UTF8.GetBytes("kiwis");
         var scene = new EventualScene(key);
-        scene.Wait(TimeSpan.FromMilliseconds(100));
+        scene.Cluster.Kill("node3");
+        scene.Wait(MemberTable.DeclaredDeadAfter + MemberTable.AnnouncedWithin);
         scene.Transcript.Begin();
-        scene.Transcript.Note("node3 is killed");
-        scene.Cluster.Node("node3").Crash(CrashOutcome.KeepUnsynced);
+        scene.Transcript.Note("node3 is down");
+        var (router, timeout) = (scene.Cluster["node1"].Node.Partitions.Router, TimeSpan.FromSeconds(1));
         var write = new EventualWrite
         {
             Key = key,
@@ -23,12 +25,12 @@ internal static class EventualTranscripts
         };
         scene.Until(
             scene.Ask("node1", write, () =>
-                new ValueTask<EventualWriteResult>(scene.Cluster.Node("node1").WriteAsync(write, EventualLevel.Quorum))
+router.WriteAsync(EventualKeyspace.Name, write, EventualLevel.Quorum, null, timeout, default)
             )
         );
         scene.Wait(TimeSpan.FromSeconds(1));
         scene.Transcript.Note("node3 starts again");
-        scene.Cluster.Node("node3").Start();
+        scene.Cluster.Restart("node3");
         scene.Wait(TimeSpan.FromSeconds(2));
         return scene;
     }

@@ -2,13 +2,14 @@ using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Transcripts;
 
 /// <summary>Messages of eventual keyspaces in the words of the protocol page.</summary>
 internal static class EventualWords
 {
-    public static string Of(object? message) =>
+    public static string? Of(object? message) =>
         message switch
         {
             EventualWrite write => $"write {Text(write.Key)}={Text(write.Value)}",
@@ -19,7 +20,8 @@ internal static class EventualWords
             MergeAnswer answer => $"{answer.Outcome}",
             Hint hint => $"Hint: for {hint.Target.Node}, {State(hint.Key, hint.State)}",
             HintAnswer answer => $"{answer.Outcome}",
-            _ => throw new NotSupportedException($"no words for {message}"),
+            CallAnswer answer => Of(answer.Result),
+            _ => null,
         };
 
     /// <summary>A key with all its values.</summary>

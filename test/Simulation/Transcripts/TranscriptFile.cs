@@ -89,7 +89,7 @@ internal sealed record TranscriptFile(string Name, string Head, Func<Scene> Scen
             "hint.txt",
             """
             A client writes to an eventual keyspace while node3 is down. node1 and node2 make the quorum. node4 keeps a
-            hint for node3, and delivers it when node3 is back.
+            hint for node3, and delivers it when node3 is back. The comparisons that also follow are held off.
             First column: milliseconds. A message takes 0.3 ms here.
             """,
             EventualTranscripts.Hint
