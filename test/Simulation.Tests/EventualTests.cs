@@ -138,8 +138,14 @@ public sealed class EventualTests
         bool isTiny = false
     )
     {
-        var results = Enumerable.Range(Effort.FirstSeed, many).AsParallel().Select(seed => EventualRun.One(seed, scenario, policy, Trace.None, isTiny)).ToList();
-        var violations = results.SelectMany(result => result.Violations, (result, each) => $"seed {result.Seed}: {each}").ToList();
+        var results = Enumerable
+            .Range(Effort.FirstSeed, many)
+            .AsParallel()
+            .Select(seed => EventualRun.One(seed, scenario, policy, Trace.None, isTiny))
+            .ToList();
+        var violations = results
+            .SelectMany(result => result.Violations, (result, each) => $"seed {result.Seed}: {each}")
+            .ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations.Take(5)));
         return results;
     }

@@ -135,7 +135,8 @@ internal sealed class TransactBinder(int maxValueBytes, TimeProvider time)
                 + values
             != 1
         )
-            throw new WrongShapeException("needs exactly one of version, exists, value, json, value64, atLeast and atMost"
+            throw new WrongShapeException(
+                "needs exactly one of version, exists, value, json, value64, atLeast and atMost"
             );
         var (keyspace, key) = JsonOperands.Address(body.Keyspace!, body.Key, body.Key64, write: false);
         if (body.Version is not null)

@@ -57,20 +57,9 @@ internal sealed class CheckpointTurn(
     public async Task<Lsn?> NowAsync()
     {
         Interlocked.Increment(ref _waiting);
-        try
-        {
-            _pace?.Hurry();
-            await _turn.WaitAsync(_closing.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            return null;
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
-        }
-
+        _pace?.Hurry();
+        await _turn.WaitAsync(CancellationToken.None); // with a token it would continue on the thread pool
+        Interlocked.Decrement(ref _waiting);
         try
         {
             return await WriteAsync(pace: null, _closing.Token);
@@ -87,12 +76,13 @@ internal sealed class CheckpointTurn(
     /// <summary>
     /// Calls <see cref="End"/>, and waits for the end of the running checkpoint. The closing code calls it once.
     /// </summary>
-    public Task CloseAsync()
+    public async Task CloseAsync()
     {
         End();
-        return _turn.WaitAsync();
+        await _turn.WaitAsync(CancellationToken.None);
+        _turn.Release();
     }
 
     private Task<Lsn?> WriteAsync(CheckpointPace? pace, CancellationToken cancellationToken) =>
-        scheduler.RunLongAsync(() => write(pace, cancellationToken));
+        IsEnding ? Task.FromResult<Lsn?>(null) : scheduler.RunLongAsync(() => write(pace, cancellationToken));
 }

@@ -109,7 +109,8 @@ internal sealed class ConflictSearch(
         var request = new DismissRequest(key, winner);
         var names = partition.Range.Nodes.ToList();
         var replies = await Task.WhenAll(
-            names.Select(name => AskAsync<bool?>(name, partition.Range.Id, request, timeout, cancellationToken))
+            names
+                .Select(name => AskAsync<bool?>(name, partition.Range.Id, request, timeout, cancellationToken))
                 .ToList()
         );
         return Array.TrueForAll(replies, reply => reply is null)
@@ -123,7 +124,13 @@ internal sealed class ConflictSearch(
             };
     }
 
-    private async Task<T?> AskAsync<T>(string name, RangeId partition, object request, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<T?> AskAsync<T>(
+        string name,
+        RangeId partition,
+        object request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!nodes.IsUp(name) || timeout <= TimeSpan.Zero)
             return default;

@@ -157,7 +157,8 @@ internal sealed class EventualCoordinator(
             return new() { Refusal = Repeatable($"partition {partition} has no replica on node {nodes.Self}") };
         if (await host.FindAsync(partition, own.Id) is { } replica)
             return new() { Replica = replica, Partition = found };
-        var why = $"the replica of partition {partition} on node {nodes.Self} cannot be used "
+        var why =
+            $"the replica of partition {partition} on node {nodes.Self} cannot be used "
             + $"now{(host.FindSlot(partition)?.Problem is { } reason ? $": {reason}" : "")}";
         return new() { Refusal = Failure.NotApplied(ErrorCode.Unavailable, why) };
     }

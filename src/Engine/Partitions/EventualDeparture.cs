@@ -74,24 +74,40 @@ internal sealed class EventualDeparture(
             _waitingSince.TryRemove(left.Id, out _);
         else if (time.GetElapsedTime(_waitingSince.GetOrAdd(left.Id, time.GetTimestamp())) >= QuietWait)
             throw new InvalidOperationException($"partition {range}: {verdict.Problem}");
-        if (verdict.Step == DepartureStep.Reinstate
-            && await catalog.UpdateAsync(now => Reinstate(now, move, partition.Range.Generation, left), stopping))
+        if (
+            verdict.Step == DepartureStep.Reinstate
+            && await catalog.UpdateAsync(now => Reinstate(now, move, partition.Range.Generation, left), stopping)
+        )
             EventualHostLog.Reinstated(logger, range, partition.Range.Keyspace, left.Id);
     }
 
     /// <summary>A replica is reinstated only by the rows on which that was decided.</summary>
-    private static MetaChange[] Reinstate(CatalogSnapshot now, MoveRow decided, long generation, ReplicaDescriptor own) =>
-        now.FindRange(decided.Range) is { } range && range.Generation == generation
-        && now.FindMove(range.Id) is { Leaving: { } leaving } move && leaving.SequenceEqual(decided.Leaving!)
+    private static MetaChange[] Reinstate(
+        CatalogSnapshot now,
+        MoveRow decided,
+        long generation,
+        ReplicaDescriptor own
+    ) =>
+        now.FindRange(decided.Range) is { } range
+        && range.Generation == generation
+        && now.FindMove(range.Id) is { Leaving: { } leaving } move
+        && leaving.SequenceEqual(decided.Leaving!)
             ? [.. EventualReplacement.RowsNaming(own, range, move with { Leaving = [.. leaving.Except([own])] })]
             : [];
 
-    private async Task<DepartureVerdict> AttemptAsync(MoveRow move, EventualPartition partition, Guid replica, CancellationToken cancellationToken)
+    private async Task<DepartureVerdict> AttemptAsync(
+        MoveRow move,
+        EventualPartition partition,
+        Guid replica,
+        CancellationToken cancellationToken
+    )
     {
         if (partition.Configuration.Contains(replica))
             return new(DepartureStep.Wait, "the partition's row still names the replica");
         var range = move.Range;
-        var verdict = EventualFaults.DeleteWithoutDeparture ? new(DepartureStep.Delete) : await DecideAsync(move, partition, replica, cancellationToken);
+        var verdict = EventualFaults.DeleteWithoutDeparture
+            ? new(DepartureStep.Delete)
+            : await DecideAsync(move, partition, replica, cancellationToken);
         if (verdict.Step == DepartureStep.SetAside)
         {
             var path = storage.AsidePathOf(range, replica);

@@ -45,7 +45,9 @@ internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
 
     /// <summary>The partition of a key; null if the view has no such keyspace.</summary>
     public EventualPartition? Find(string keyspace, ReadOnlyMemory<byte> key) =>
-        Current() is { } view && view.Snapshot.FindActive(keyspace) is { } map ? view.Find(map.Find(map.RoutingKeyOf(key).Span).Id) : null;
+        Current() is { } view && view.Snapshot.FindActive(keyspace) is { } map
+            ? view.Find(map.Find(map.RoutingKeyOf(key).Span).Id)
+            : null;
 
     /// <summary>The partition with this id; null when there is none in the view.</summary>
     public EventualPartition? Find(RangeId partition) => Current()?.Find(partition);

@@ -78,7 +78,8 @@ internal sealed class EventualReplacement(
 
     /// <summary>This node's replica of a partition, if it has data and the partition's row names another.</summary>
     private ReplicaDescriptor? FindOutdated(EventualPartition partition) =>
-        storage.FindReplica(partition.Range.Id) is { IsOpened: true } listed && listed.Id != partition.On(nodes.Self)!.Id
+        storage.FindReplica(partition.Range.Id) is { IsOpened: true } listed
+        && listed.Id != partition.On(nodes.Self)!.Id
             ? new ReplicaDescriptor(nodes.Self, listed.Id)
             : null;
 

@@ -78,8 +78,10 @@ internal sealed class EventualRouter(
     )
     {
         var budget = new TimeBudget(time, timeout);
-        return await CheckKeyspaceAsync(keyspace, timeout, cancellationToken) is { } failure ? ConflictPage.Failed(failure)
-            : catalog.Current!.FindActive(keyspace) is { } map ? await conflicts.RunAsync(map, after, limit, budget.Left, cancellationToken)
+        return await CheckKeyspaceAsync(keyspace, timeout, cancellationToken) is { } failure
+                ? ConflictPage.Failed(failure)
+            : catalog.Current!.FindActive(keyspace) is { } map
+                ? await conflicts.RunAsync(map, after, limit, budget.Left, cancellationToken)
             : ConflictPage.Failed(Missing(keyspace));
     }
 
@@ -102,7 +104,11 @@ internal sealed class EventualRouter(
     public async Task<Failure?> RepairAsync(RangeId partition, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (partitions.Find(partition) is null)
-            await catalog.TryRefreshAsync(new TimeBudget(time, timeout).AtMost(RefreshTimeout), time, cancellationToken);
+            await catalog.TryRefreshAsync(
+                new TimeBudget(time, timeout).AtMost(RefreshTimeout),
+                time,
+                cancellationToken
+            );
         if (partitions.Find(partition) is not { } found)
         {
             return catalog.Current?.FindRange(partition) is null
@@ -117,7 +123,7 @@ internal sealed class EventualRouter(
             found
                 .Configuration.All.Where(replica => nodes.IsUp(replica.Node))
                 .Select(replica => transport.CallAsync<bool>(replica.Node, partition, new CompareRequest()))
-.Select(call => call.OrDefaultAsync(timeout, time, cancellationToken))
+                .Select(call => call.OrDefaultAsync(timeout, time, cancellationToken))
                 .ToList()
         );
         return asked.Contains(true)
@@ -163,7 +169,12 @@ internal sealed class EventualRouter(
     }
 
     /// <summary>Takes the next candidate off the route, and asks it.</summary>
-    private async ValueTask<T> AttemptAsync<T>(Request request, Route route, TimeBudget budget, CancellationToken cancellationToken)
+    private async ValueTask<T> AttemptAsync<T>(
+        Request request,
+        Route route,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
         where T : IFailable<T>
     {
         var node = route.Candidates.Dequeue().Node;
@@ -180,13 +191,19 @@ internal sealed class EventualRouter(
         }
         catch (Exception exception) when (nodes.IsCallFailure(exception))
         {
-            return T.Failed(request.Write is null || EventualFaults.MintTwice
-                ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} did not answer the read in time")
-                : nodes.ToFailure(exception, WriteForwarding.Unanswered(node))!);
+            return T.Failed(
+                request.Write is null || EventualFaults.MintTwice
+                    ? Failure.NotApplied(ErrorCode.Unavailable, $"node {node} did not answer the read in time")
+                    : nodes.ToFailure(exception, WriteForwarding.Unanswered(node))!
+            );
         }
     }
 
-    private async ValueTask<Route> FindRouteAsync(Request request, TimeBudget budget, CancellationToken cancellationToken)
+    private async ValueTask<Route> FindRouteAsync(
+        Request request,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
     {
         var missing = await CheckKeyspaceAsync(request.Keyspace, budget.Left, cancellationToken);
         if (missing is not null || partitions.Find(request.Keyspace, request.Key) is not { } partition)
@@ -198,18 +215,24 @@ internal sealed class EventualRouter(
             ? RegionRouting.Candidates(configuration, region, level).All
             : [IdempotencyCoordinator.Of(configuration.Within(region), request.Key.Span)];
         var candidates = new Queue<ReplicaDescriptor>(WriteForwarding.Candidates(replicas, nodes.Self, nodes.IsUp));
-        return candidates.Count > 0 ? new(partition.Range.Id, configuration.Version, candidates)
+        return candidates.Count > 0
+            ? new(partition.Range.Id, configuration.Version, candidates)
             : new() { Refusal = request.Write is null ? NoneAlive : WriteForwarding.NoReplica };
     }
 
     /// <summary>Looks the keyspace up if the view lacks it. Returns why it cannot be used, or null.</summary>
-    private async ValueTask<Failure?> CheckKeyspaceAsync(string keyspace, TimeSpan left, CancellationToken cancellationToken)
+    private async ValueTask<Failure?> CheckKeyspaceAsync(
+        string keyspace,
+        TimeSpan left,
+        CancellationToken cancellationToken
+    )
     {
         if (left <= TimeSpan.Zero)
             return Failure.NotApplied(ErrorCode.Unavailable, "no time is left");
         try
         {
-            return await requests.FindKeyspaceAsync(keyspace, left, cancellationToken) is not { } map ? Missing(keyspace)
+            return await requests.FindKeyspaceAsync(keyspace, left, cancellationToken) is not { } map
+                    ? Missing(keyspace)
                 : map.Keyspace.Family == KeyspaceFamily.Eventual ? null
                 : Failure.NotApplied(ErrorCode.UnsupportedForFamily, $"keyspace '{keyspace}' is strong");
         }
@@ -219,9 +242,11 @@ internal sealed class EventualRouter(
         }
     }
 
-    private static Failure NoneAlive => Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive");
+    private static Failure NoneAlive =>
+        Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is alive");
 
-    private static Failure Missing(string keyspace) => Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
+    private static Failure Missing(string keyspace) =>
+        Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"there is no keyspace '{keyspace}'");
 
     private string? CutOffRegionOf(string node) => nodes.Health[node].CutOffRegion;
 
@@ -236,13 +261,12 @@ internal sealed class EventualRouter(
             );
 
     private TimeSpan? RoundTripTo(string region) =>
-        catalog.Current!.Members.Where(member => member.Region == region)
+        catalog
+            .Current!.Members.Where(member => member.Region == region)
             .Min(member => nodes.LeastRoundTripTo(member.Name) is { Ticks: > 0 } known ? known : (TimeSpan?)null);
 
     private Failure? RegionFailure(PartitionConfiguration configuration, string region, EventualLevel level) =>
-        !nodes.Health.IsAnyCutOff
-            ? null
-            : RegionRouting.Refusal(configuration, region, level, CutOffRegionOf);
+        !nodes.Health.IsAnyCutOff ? null : RegionRouting.Refusal(configuration, region, level, CutOffRegionOf);
 
     private static Failure? LevelFailure(EventualLevel level, PartitionConfiguration configuration) =>
         level.Kind == EventualLevelKind.Count && (level.Count < 1 || level.Count > configuration.Members.Length)
@@ -253,8 +277,19 @@ internal sealed class EventualRouter(
             : null;
 
     /// <summary>A read has no write.</summary>
-    private readonly record struct Request(string Keyspace, ReadOnlyMemory<byte> Key, EventualLevel Level, EventualWrite? Write = null, IdempotencyStamp? Idempotency = null);
+    private readonly record struct Request(
+        string Keyspace,
+        ReadOnlyMemory<byte> Key,
+        EventualLevel Level,
+        EventualWrite? Write = null,
+        IdempotencyStamp? Idempotency = null
+    );
 
     /// <summary>The replicas of one configuration that are still to be asked, or only why none can be.</summary>
-    private readonly record struct Route(RangeId Partition, long Version, Queue<ReplicaDescriptor> Candidates, Failure? Refusal = null);
+    private readonly record struct Route(
+        RangeId Partition,
+        long Version,
+        Queue<ReplicaDescriptor> Candidates,
+        Failure? Refusal = null
+    );
 }

@@ -66,8 +66,7 @@ internal sealed class EventualTransport(
     public async Task<bool?> MarkForRepairAsync(RangeId partition, ReplicaDescriptor to) =>
         await AskAsync<bool>(to.Node, partition, new MarkRequest(to.Id));
 
-    public Task<HintAnswer?> StoreHintAsync(string node, Hint hint) =>
-        AskAsync<HintAnswer>(node, hint.Partition, hint);
+    public Task<HintAnswer?> StoreHintAsync(string node, Hint hint) => AskAsync<HintAnswer>(node, hint.Partition, hint);
 
     public Task<CloseHintsAnswer?> CloseHintsAsync(string node, CloseHintsRequest request) =>
         AskAsync<CloseHintsAnswer>(node, request.Partition, request);

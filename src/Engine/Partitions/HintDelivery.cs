@@ -78,11 +78,7 @@ internal sealed class HintDelivery(
     {
         // Hints for a node that will not come back go to those that took its place.
         var handoff = new Handoff(store, transport, ConfigurationOf, options, Time);
-        foreach (
-            var target in store.Targets.Where(target =>
-                nodes.IsUp(target.Node) || snapshot.IsGone(target.Node)
-            )
-        )
+        foreach (var target in store.Targets.Where(target => nodes.IsUp(target.Node) || snapshot.IsGone(target.Node)))
         {
             if (_notBefore.TryGetValue(target.Id, out var notBefore) && Time.GetTimestamp() < notBefore)
                 continue;

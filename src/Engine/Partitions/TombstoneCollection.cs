@@ -7,10 +7,24 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Partitions;
 
 /// <summary>Decides when this node leads a <see cref="TombstoneRound"/>. A partition's first replica does.</summary>
-internal sealed class TombstoneCollection(INodes nodes, EventualHost host, EventualPartitions partitions, EventualTransport transport, EventualInstruments instruments, EventualOptions options, HybridLogicalClock clock, TimeProvider time, ILogger logger)
+internal sealed class TombstoneCollection(
+    INodes nodes,
+    EventualHost host,
+    EventualPartitions partitions,
+    EventualTransport transport,
+    EventualInstruments instruments,
+    EventualOptions options,
+    HybridLogicalClock clock,
+    TimeProvider time,
+    ILogger logger
+)
 {
     /// <summary>Call it after a complete comparison, while all nodes of the partition are up.</summary>
-    public async Task CollectIfDueAsync(EventualPartition partition, RepairSchedule schedule, CancellationToken stopping)
+    public async Task CollectIfDueAsync(
+        EventualPartition partition,
+        RepairSchedule schedule,
+        CancellationToken stopping
+    )
     {
         var notAfter = clock.Now().Add(-options.TombstoneAge);
         if (
@@ -41,5 +55,6 @@ internal sealed class TombstoneCollection(INodes nodes, EventualHost host, Event
     }
 
     private bool AwaitsHandOver(EventualPartition partition) =>
-        EventualPartitions.AwaitsHandOver(partitions.Snapshot!, partition.Range, nodes.IsUp) && !EventualFaults.ForgetBeforeHandOver;
+        EventualPartitions.AwaitsHandOver(partitions.Snapshot!, partition.Range, nodes.IsUp)
+        && !EventualFaults.ForgetBeforeHandOver;
 }

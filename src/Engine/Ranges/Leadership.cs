@@ -168,7 +168,9 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
             );
         return memory.RefusalFrom(refusedFrom)
             ?? (
-                Log!.Room.QuorumMemory >= refusedFrom ? MemoryGuard.RefusalForPeers($"range {Range}", Log.Room.FullVoters) : null
+                Log!.Room.QuorumMemory >= refusedFrom
+                    ? MemoryGuard.RefusalForPeers($"range {Range}", Log.Room.FullVoters)
+                    : null
             );
     }
 

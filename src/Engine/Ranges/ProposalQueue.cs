@@ -102,7 +102,8 @@ internal sealed class ProposalQueue(Leadership leadership)
         if (
             type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
             && (
-                leadership.Log!.Room.FullQuorumReason is not null || (WaitsForThreshold && leadership.FullReason is not null)
+                leadership.Log!.Room.FullQuorumReason is not null
+                || (WaitsForThreshold && leadership.FullReason is not null)
             )
         )
             return null;

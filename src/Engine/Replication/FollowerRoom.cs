@@ -10,7 +10,12 @@ namespace GrainDb.Engine.Replication;
 /// <param name="peers">The log's peers, by their ids.</param>
 /// <param name="voters">Returns the configuration in force.</param>
 /// <param name="gate">The log's lock, which guards both.</param>
-internal sealed class FollowerRoom(Guid own, IReadOnlyDictionary<Guid, Peer> peers, Func<RangeConfiguration> voters, Lock gate)
+internal sealed class FollowerRoom(
+    Guid own,
+    IReadOnlyDictionary<Guid, Peer> peers,
+    Func<RangeConfiguration> voters,
+    Lock gate
+)
 {
     private volatile MemoryLevel _quorumMemory;
     private volatile string? _fullQuorumReason;

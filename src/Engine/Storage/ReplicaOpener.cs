@@ -103,7 +103,9 @@ internal sealed class ReplicaOpener(
             entry.Id,
             storage.DirectoryOf(range),
             entry.Conflict!.Value,
-            entry.Initial == RangeConfiguration.Unknown && !EventualFaults.ForgetLostDisk ? ReplicaStanding.Later : ReplicaStanding.First,
+            entry.Initial == RangeConfiguration.Unknown && !EventualFaults.ForgetLostDisk
+                ? ReplicaStanding.Later
+                : ReplicaStanding.First,
             options.Wal with
             {
                 NeedsDirectory = true,

@@ -17,7 +17,16 @@ internal sealed class PartitionParts
         var (own, files, catalog, storage) = (replicas.Eventual, replicas.Storage, control.Catalog, host.Storage);
         View = new(nodes, catalog);
         Answers = new(own);
-        Hints = new(host.Settings, nodes, files, replicas.Memory, clock, storage, host.Taps.Hints, host.Log<NodeHints>());
+        Hints = new(
+            host.Settings,
+            nodes,
+            files,
+            replicas.Memory,
+            clock,
+            storage,
+            host.Taps.Hints,
+            host.Log<NodeHints>()
+        );
         Transport = new(nodes, AnswerAsync, mail, host.EventualCarrier, storage, options);
         Coordinator = new(nodes, own, View, Transport, catalog, options, clock, time);
         Conflicts = new(nodes, View, own, Transport, time);
@@ -25,11 +34,32 @@ internal sealed class PartitionParts
         var (meters, log) = (new EventualInstruments(nodes, own, Hints), host.Log<AntiEntropy>());
         var tombstones = new TombstoneCollection(nodes, own, View, Transport, meters, options, clock, time, log);
         Repair = new(nodes, own, View, Transport, tombstones, meters, options, time, log);
-        Damaged = new(nodes, own, View, Transport, catalog, options, storage, files, time, host.Log<DamagedPartitions>());
+        Damaged = new(
+            nodes,
+            own,
+            View,
+            Transport,
+            catalog,
+            options,
+            storage,
+            files,
+            time,
+            host.Log<DamagedPartitions>()
+        );
         IJob[] jobs =
         [
             new EventualReplacement(nodes, files, View, catalog, Repair, host.Log<EventualReplacement>()),
-            new EventualDeparture(nodes, files, own, View, Transport, catalog, options, time, host.Log<EventualDeparture>()),
+            new EventualDeparture(
+                nodes,
+                files,
+                own,
+                View,
+                Transport,
+                catalog,
+                options,
+                time,
+                host.Log<EventualDeparture>()
+            ),
         ];
         Loops =
         [

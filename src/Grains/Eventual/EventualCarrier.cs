@@ -46,5 +46,10 @@ internal sealed class EventualCarrier(IGrainFactory grains) : IEventualCarrier
         };
 
     private IEventualReplicaGrain On(string node, RangeId partition) =>
-        _references.GetOrAdd((partition, node), static (to, grains) => grains.GetGrain<IEventualReplicaGrain>(new ReplicaKey(to.Partition, to.Node).ToString()), grains);
+        _references.GetOrAdd(
+            (partition, node),
+            static (to, grains) =>
+                grains.GetGrain<IEventualReplicaGrain>(new ReplicaKey(to.Partition, to.Node).ToString()),
+            grains
+        );
 }

@@ -115,11 +115,7 @@ internal sealed class SagaLog(
         var writes = new List<KeyWrite>(append.Rows.Count + 3);
         for (var i = 0; i < append.Rows.Count; i++)
             writes.Add(
-                SagaRows.Put(
-                    SagaKeys.Row(id, append.From + i),
-                    append.Rows[i],
-                    SagaEffect.Append.ConditionOf(i)
-                )
+                SagaRows.Put(SagaKeys.Row(id, append.From + i), append.Rows[i], SagaEffect.Append.ConditionOf(i))
             );
         writes.Add(SagaRows.Put(SagaKeys.Index(id, index.HasEnded), index.Encode(), ConditionKind.None));
         writes.AddRange(HttpKeyForms.RowsOf(append, services));

@@ -29,7 +29,10 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
             new StorageOptions(),
             _network,
             buriesFast: true,
-            (_, services) => services.AddLogging(logs => logs.AddProvider(_repairs).AddFilter<RepairBytes>(typeof(AntiEntropy).FullName, LogLevel.Debug))
+            (_, services) =>
+                services.AddLogging(logs =>
+                    logs.AddProvider(_repairs).AddFilter<RepairBytes>(typeof(AntiEntropy).FullName, LogLevel.Debug)
+                )
         );
 
     public async ValueTask DisposeAsync()

@@ -25,7 +25,10 @@ internal sealed class VolumeTroubles
         if (!_cluster.AreThingsBreaking)
             return;
         var nodes = _random.Next(2) == 0 ? _cluster.Machines : _random.GetItems(_cluster.Machines, 1);
-        var range = _random.GetItems<RangeId>([.. _cluster.Catalog.Ranges.Select(row => row.Id).OrderBy(id => id.Value)], 1)[0];
+        var range = _random.GetItems<RangeId>(
+            [.. _cluster.Catalog.Ranges.Select(row => row.Id).OrderBy(id => id.Value)],
+            1
+        )[0];
         var (part, restarts) = (_random.Next(7), _random.Next(3) == 0);
         foreach (var node in nodes)
         {

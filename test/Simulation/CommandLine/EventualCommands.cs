@@ -46,8 +46,8 @@ internal static class EventualCommands
                 + $"{results.Sum(result => result.Succeeded)} operations succeeded, "
                 + $"{results.Sum(result => result.Moves)} moves, {results.Sum(result => result.LostDisks)} disks lost, "
                 + $"{results.Sum(result => result.LostJournals)} journals lost, "
-+ $"{results.Count(result => result.HadAbsences)} runs with absent volumes, "
-+ $"{results.Sum(result => result.Collections)} collections of tombstones"
+                + $"{results.Count(result => result.HadAbsences)} runs with absent volumes, "
+                + $"{results.Sum(result => result.Collections)} collections of tombstones"
         );
         if (failed.Count > 0)
             output.WriteLine($"seeds: {string.Join(' ', failed.Select(result => result.Seed))}");

@@ -45,7 +45,8 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
         return history.ScenarioKeys[^1];
     }
 
-    public Task PutAsync(string key, string node, EventualLevel level) => WriteAsync(key, node, level, CausalContext.None, delete: false);
+    public Task PutAsync(string key, string node, EventualLevel level) =>
+        WriteAsync(key, node, level, CausalContext.None, delete: false);
 
     public async Task DeleteAsync(string key, string node)
     {
@@ -78,7 +79,8 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
     {
         var (began, timeout, bytes) = (cluster.World.Now, AnyTimeout(), Encoding.UTF8.GetBytes(key));
         var result = await process.CallAsync(node, $"read {key}", timeout, there =>
-            there.Node.Partitions.Router.ReadAsync(EventualKeyspace.Name, bytes, level, timeout, CancellationToken.None));
+            there.Node.Partitions.Router.ReadAsync(EventualKeyspace.Name, bytes, level, timeout, CancellationToken.None)
+        );
         if (result is not { Failure: null })
             return;
         Succeeded++;
@@ -121,10 +123,8 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
     {
         var policy = _profile.Policy;
         var deletes = _random.Next(12) == 0;
-        var removes =
-            deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _profile.DeleteShare);
-        var seen =
-            removes && _random.NextDouble() < _profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
+        var removes = deletes || (policy != ConflictPolicy.Register && _random.NextDouble() < _profile.DeleteShare);
+        var seen = removes && _random.NextDouble() < _profile.InformedShare ? _seen.GetValueOrDefault(key) : null;
         string[] names =
             policy == ConflictPolicy.Register
                 ? [""]
@@ -214,7 +214,8 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
     {
         var (timeout, none) = (AnyTimeout(), CancellationToken.None);
         return process.CallAsync(node, $"{write.Kind} {Encoding.UTF8.GetString(write.Key.Span)}", timeout, there =>
-            there.Node.Partitions.Router.WriteAsync(EventualKeyspace.Name, write, level, stamp, timeout, none));
+            there.Node.Partitions.Router.WriteAsync(EventualKeyspace.Name, write, level, stamp, timeout, none)
+        );
     }
 
     private static CausalContext ContextOf(string key, ReadOnlyMemory<byte> encoded) =>
@@ -224,7 +225,8 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
 
     private TimeSpan AnyTimeout() => TimeSpan.FromSeconds(process.Any([0.1, 0.1, 0.6, 2]));
 
-    private string AnyNode() => cluster.Names[(_region * _profile.NodesPerRegion) + _random.Next(_profile.NodesPerRegion)];
+    private string AnyNode() =>
+        cluster.Names[(_region * _profile.NodesPerRegion) + _random.Next(_profile.NodesPerRegion)];
 
     private EventualLevel AnyLevel() =>
         _random.Next(_profile.Regions == 1 ? 6 : 10) switch

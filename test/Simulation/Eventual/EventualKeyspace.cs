@@ -20,8 +20,11 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
 
     /// <summary>Whether all replicas are equal, and nothing is left to do.</summary>
     public bool IsAtRest =>
-        IsWhole && !IsMoving
-        && cluster.Machines.All(node => node is { IsUp: true, Program.Node.Partitions.Hints.Store: { Count: 0, Lost.Count: 0 } })
+        IsWhole
+        && !IsMoving
+        && cluster.Machines.All(node =>
+            node is { IsUp: true, Program.Node.Partitions.Hints.Store: { Count: 0, Lost.Count: 0 } }
+        )
         && Partitions.All(row => ReplicasOf(row).DistinctBy(replica => replica!.GetFigures().Root).Count() == 1);
 
     /// <summary>Creates it with three replicas in each region, from a place among the region's nodes on.</summary>
@@ -39,7 +42,11 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
             Sloppy = profile.Sloppy,
             Regions = profile.Regions == 1 ? null : new() { Copies = [.. cluster.Profile.Regions.Distinct()] },
         };
-        var starts = Enumerable.Range(0, profile.Partitions).Select(number => number == 0 ? [] : new byte[] { (byte)(256 * number / profile.Partitions), 0, 0, 0, 0, 0, 0, 0 });
+        var starts = Enumerable
+            .Range(0, profile.Partitions)
+            .Select(number =>
+                number == 0 ? [] : new byte[] { (byte)(256 * number / profile.Partitions), 0, 0, 0, 0, 0, 0, 0 }
+            );
         new PlacedKeyspace(keyspace, [.. starts], PlacesOf).CreateIn(cluster);
         cluster.RefreshViews();
         cluster.Expect(cluster.Until(() => Wake() && IsWhole, SimulatedCluster.EndsWithin), "the replicas do not open");
@@ -66,12 +73,19 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
     }
 
     public static DottedSet StateOf(EventualReplica replica, RangeDescriptor row, byte[] key) =>
-        replica.Read(new(replica.Id, row.Generation, key)).State is { IsEmpty: false } state ? DottedSetCodec.Decode(state) : DottedSet.Empty;
+        replica.Read(new(replica.Id, row.Generation, key)).State is { IsEmpty: false } state
+            ? DottedSetCodec.Decode(state)
+            : DottedSet.Empty;
 
     public override string ToString() =>
-        string.Join("\n  ", [
-            cluster.FindWork(),
-            .. Partitions.SelectMany(ReplicasOf, (row, each) => $"{row.Id}: {each?.Standing} {each?.GetFigures().Root:x}"),
-            .. cluster.Running.Select(node => $"{node.Name}: {node.Node.Partitions.Hints.Store?.Count} hints"),
-        ]);
+        string.Join(
+            "\n  ",
+            [
+                cluster.FindWork(),
+                .. Partitions.SelectMany(ReplicasOf, (row, each) =>
+                    $"{row.Id}: {each?.Standing} {each?.GetFigures().Root:x}"
+                ),
+                .. cluster.Running.Select(node => $"{node.Name}: {node.Node.Partitions.Hints.Store?.Count} hints"),
+            ]
+        );
 }

@@ -74,7 +74,17 @@ internal sealed record EventualProfile
 
     public static TimeSpan Duration => TimeSpan.FromSeconds(12);
 
-    public EventualOptions Options { get => field with { CompareInterval = CareInterval, RoundInterval = CareInterval, TombstoneAge = Rounds ? TimeSpan.Zero : TimeSpan.FromDays(1) }; init; } =
+    public EventualOptions Options
+    {
+        get =>
+            field with
+            {
+                CompareInterval = CareInterval,
+                RoundInterval = CareInterval,
+                TombstoneAge = Rounds ? TimeSpan.Zero : TimeSpan.FromDays(1),
+            };
+        init;
+    } =
         new()
         {
             BytesPerSecond = 64 << 20,
@@ -90,7 +100,14 @@ internal sealed record EventualProfile
     public (int Bytes, TimeSpan Age)? HintBounds { get; init; }
 
     public HintStoreOptions Bound(HintStoreOptions options) =>
-        HintBounds is var (bytes, age) ? options with { MaxBytes = bytes, MaxTargetBytes = bytes / 2, MaxAge = age } : options;
+        HintBounds is var (bytes, age)
+            ? options with
+            {
+                MaxBytes = bytes,
+                MaxTargetBytes = bytes / 2,
+                MaxAge = age,
+            }
+            : options;
 
     /// <summary>The cluster around the keyspace. Its control plane is as small and quiet as it can be.</summary>
     public Profile ToCluster()
@@ -224,8 +241,14 @@ internal sealed record EventualProfile
                 },
                 _ => LinkFaults.Good,
             },
-            HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory ? (2, TimeSpan.FromHours(1)) : null,
-            LosesDisks = scenario is EventualScenario.LostWitness or EventualScenario.LostCoordinator or EventualScenario.ReturningDirectory,
+            HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory
+                ? (2, TimeSpan.FromHours(1))
+                : null,
+            LosesDisks =
+                scenario
+                    is EventualScenario.LostWitness
+                        or EventualScenario.LostCoordinator
+                        or EventualScenario.ReturningDirectory,
             Moves = scenario is EventualScenario.CutOffMove or EventualScenario.LeavingWriter,
             Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
             Keys = 1 + random.Next(2),

@@ -50,12 +50,15 @@ internal static class EventualRun
         var profile = EventualProfile
             .Draw(world.NewRandom("profile"), scenario, policy)
             .WithAnyBounds(world.NewRandom("bounds"), isTiny);
-        using var cluster = new SimulatedCluster(world, profile.ToCluster() with
-        {
-            Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
-            HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
-            IsWindows = isTiny != false && world.NewRandom("windows").Next(4) == 0,
-        });
+        using var cluster = new SimulatedCluster(
+            world,
+            profile.ToCluster() with
+            {
+                Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
+                HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
+                IsWindows = isTiny != false && world.NewRandom("windows").Next(4) == 0,
+            }
+        );
         var (keyspace, history) = (new EventualKeyspace(cluster), new EventualHistory(world, profile));
         keyspace.Create(firstPlace: 1);
         BeginTroubles(cluster, maySqueeze: scenario is null && isTiny != false);
@@ -64,11 +67,23 @@ internal static class EventualRun
         var course = new EventualScenarios(cluster, keyspace, NewClient(0));
         course.Run();
         cluster.Mend();
-        var rests = cluster.Until(() => clients.TrueForAll(client => client.IsDone) && keyspace.Wake() && keyspace.IsAtRest, SimulatedCluster.EndsWithin);
+        var rests = cluster.Until(
+            () => clients.TrueForAll(client => client.IsDone) && keyspace.Wake() && keyspace.IsAtRest,
+            SimulatedCluster.EndsWithin
+        );
         cluster.Expect(rests, $"the mended replicas do not become equal in time: {keyspace}");
         if (!cluster.HasFailed)
             Judge(cluster, keyspace, history);
-        return new(seed, [.. world.Failures], clients.Sum(client => client.Succeeded), cluster.Checks.Moves, course.LostDisks, course.LostJournals, profile.HasAbsences, cluster.Machines.Sum(node => node.Collections));
+        return new(
+            seed,
+            [.. world.Failures],
+            clients.Sum(client => client.Succeeded),
+            cluster.Checks.Moves,
+            course.LostDisks,
+            course.LostJournals,
+            profile.HasAbsences,
+            cluster.Machines.Sum(node => node.Collections)
+        );
 
         EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"));
     }
@@ -85,13 +100,18 @@ internal static class EventualRun
         if (world.NewRandom("roles").Next(3) == 0)
             new Deactivations(cluster).Next();
         if (maySqueeze && world.NewRandom("memory").Next(5) == 0)
-            SimulatedMemory.Squeeze(world, [.. cluster.Machines.Select(node => node.Memory)], () => cluster.AreThingsBreaking);
+            SimulatedMemory.Squeeze(world, [.. cluster.Machines.Select(node => node.Memory)], () =>
+                cluster.AreThingsBreaking
+            );
     }
 
     private static void Judge(SimulatedCluster cluster, EventualKeyspace keyspace, EventualHistory history)
     {
         var replicas = keyspace.Partitions.SelectMany(keyspace.ReplicasOf).ToList();
-        var conflicts = replicas.SelectMany(replica => replica!.GetConflicts(Lsn.Zero, int.MaxValue)).Select(conflict => conflict.Record).ToList();
+        var conflicts = replicas
+            .SelectMany(replica => replica!.GetConflicts(Lsn.Zero, int.MaxValue))
+            .Select(conflict => conflict.Record)
+            .ToList();
         var map = cluster.Catalog.FindKeyspace(EventualKeyspace.Name)!;
         foreach (var key in EventualClient.Keys.Concat(history.ScenarioKeys))
         {

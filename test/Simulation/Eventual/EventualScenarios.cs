@@ -24,7 +24,8 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 
     /// <summary>A hint is one copy of what it has counted for. With two disks lost there may be none.</summary>
     private bool MayLoseDisk =>
-        keyspace is { IsWhole: true, IsMoving: false } && (!_profile.Sloppy || LostDisks + LostJournals == 0)
+        keyspace is { IsWhole: true, IsMoving: false }
+        && (!_profile.Sloppy || LostDisks + LostJournals == 0)
         && cluster.Machines.All(node => node.Absence is null);
 
     public void Run()
@@ -181,10 +182,16 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
     /// <summary>Asks for another node of the same region, as the planner does, also during a move.</summary>
     private void Move(RangeDescriptor row, string from)
     {
-        var spare = cluster.Machines.Skip(_profile.Regions == 1 ? 1 : 0).Where(node => node.Region == cluster.MachineOf(from).Region && row.On(node.Name) is null);
+        var spare = cluster
+            .Machines.Skip(_profile.Regions == 1 ? 1 : 0)
+            .Where(node => node.Region == cluster.MachineOf(from).Region && row.On(node.Name) is null);
         string[] target = [.. row.Nodes.Select(name => name == from ? cluster.Any(spare).Name : name)];
         cluster.Begin(cluster.Machines[0].Program, node =>
-            node.Catalog.UpdateAsync(view => OperationRows.RowsOf(view, new(view.FindRange(row.Id)!, target, default), operation: ""), CancellationToken.None));
+            node.Catalog.UpdateAsync(
+                view => OperationRows.RowsOf(view, new(view.FindRange(row.Id)!, target, default), operation: ""),
+                CancellationToken.None
+            )
+        );
     }
 
     private bool MoveUntilCopied(string from)

@@ -16,7 +16,9 @@ using GrainDb.Simulation.Cluster;
 namespace GrainDb.Simulation.Hosting;
 
 /// <summary>Carries a node's calls over the simulated network.</summary>
-internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, Random random) : INodes, IEventualCarrier
+internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, Random random)
+    : INodes,
+        IEventualCarrier
 {
     public const string Fence = "fence a transaction";
 
@@ -150,10 +152,20 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
         CallAsync(node, "give up", there => there.Node.Repairs.Damaged.GiveUpAsync(range, gaps));
 
     Task<T> IEventualCarrier.CallAsync<T>(string node, RangeId partition, object request) =>
-        CallAsync(node, request, there => (Task<T>)there.Node.Partitions.AnswerAsync(partition, request), isBetweenReplicas: request is not (CoordinateWrite or CoordinateRead));
+        CallAsync(
+            node,
+            request,
+            there => (Task<T>)there.Node.Partitions.AnswerAsync(partition, request),
+            isBetweenReplicas: request is not (CoordinateWrite or CoordinateRead)
+        );
 
     /// <summary>Throws what the other node has thrown, or a failure of the call.</summary>
-    public async Task<T> CallAsync<T>(string node, object what, Func<NodeProcess, Task<T>> handle, bool isBetweenReplicas = false)
+    public async Task<T> CallAsync<T>(
+        string node,
+        object what,
+        Func<NodeProcess, Task<T>> handle,
+        bool isBetweenReplicas = false
+    )
     {
         if (!Health[node].IsUp)
             throw new NodeDownException(node);

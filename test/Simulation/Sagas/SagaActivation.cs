@@ -43,7 +43,9 @@ internal sealed class SagaActivation
     public void Displace(TimeSpan duration, bool leaves)
     {
         Then(() => _driver.IsDisplaced = true);
-        _world.Schedule(duration, null, () => Then(leaves && _driver.MayLeave ? Crash : () => _driver.IsDisplaced = false));
+        _world.Schedule(duration, null, () =>
+            Then(leaves && _driver.MayLeave ? Crash : () => _driver.IsDisplaced = false)
+        );
     }
 
     public void JumpClock(TimeSpan by)

@@ -25,7 +25,7 @@ internal static class EventualTranscripts
         };
         scene.Until(
             scene.Ask("node1", write, () =>
-router.WriteAsync(EventualKeyspace.Name, write, EventualLevel.Quorum, null, timeout, default)
+                router.WriteAsync(EventualKeyspace.Name, write, EventualLevel.Quorum, null, timeout, default)
             )
         );
         scene.Wait(TimeSpan.FromSeconds(1));

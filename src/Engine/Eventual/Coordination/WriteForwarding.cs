@@ -16,7 +16,10 @@ public sealed class WriteForwarding(
     Func<ReplicaDescriptor, Task<EventualWriteResult?>> put
 )
 {
-    internal static readonly Failure NoReplica = Failure.NotApplied(ErrorCode.Unavailable, "no replica of the partition is available; nothing was written");
+    internal static readonly Failure NoReplica = Failure.NotApplied(
+        ErrorCode.Unavailable,
+        "no replica of the partition is available; nothing was written"
+    );
 
     /// <summary>Ignores the options; kept for programs that were compiled against it.</summary>
     [Obsolete("Use the constructor without options.")]
@@ -51,12 +54,20 @@ public sealed class WriteForwarding(
 
     /// <summary>Whether certainly nothing happened, and another replica may do better.</summary>
     internal static bool AllowsAnother(Failure? failure) =>
-        failure is { Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.MemoryFull or ErrorCode.RangeMoved, Outcome: Outcome.NotApplied };
+        failure
+            is {
+                Code: ErrorCode.Unavailable or ErrorCode.Overloaded or ErrorCode.MemoryFull or ErrorCode.RangeMoved,
+                Outcome: Outcome.NotApplied
+            };
 
     internal static Failure Unanswered(string node) =>
         Failure.Unknown(ErrorCode.OutcomeUnknown, $"node {node} did not answer; the write may have happened");
 
-    internal static IEnumerable<ReplicaDescriptor> Candidates(IReadOnlyList<ReplicaDescriptor> all, string node, Func<string, bool> isReachable)
+    internal static IEnumerable<ReplicaDescriptor> Candidates(
+        IReadOnlyList<ReplicaDescriptor> all,
+        string node,
+        Func<string, bool> isReachable
+    )
     {
         for (var index = 0; index < all.Count; index++)
         {
