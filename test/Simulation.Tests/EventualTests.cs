@@ -70,7 +70,7 @@ public sealed class EventualTests
 
     [LongTheory]
     [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualScenario.PowerLoss), Lost, 1)]
-    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.None), Puts, 23)]
+    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.Forgetting), Puts, 23)]
     [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualScenario.LostWitness), Lost, 4)]
     [InlineData(nameof(EventualFaults.KeepActor), nameof(EventualScenario.LostWitness), Lost, 11)]
     [InlineData(nameof(EventualFaults.TrustShortLog), nameof(EventualScenario.LostWitness), Lost, 11)]

@@ -105,7 +105,9 @@ internal sealed class EventualDeparture(
         if (partition.Configuration.Contains(replica))
             return new(DepartureStep.Wait, "the partition's row still names the replica");
         var range = move.Range;
-        var verdict = EventualFaults.DeleteWithoutDeparture
+
+        // A removal that has failed half way goes on. Its replica cannot be opened any more.
+        var verdict = storage.IsRetired(range, replica) || EventualFaults.DeleteWithoutDeparture
             ? new(DepartureStep.Delete)
             : await DecideAsync(move, partition, replica, cancellationToken);
         if (verdict.Step == DepartureStep.SetAside)

@@ -230,17 +230,7 @@ internal sealed record EventualProfile
             Scenario = scenario,
             Policy = ConflictPolicy.Siblings,
             Sloppy = scenario == EventualScenario.LostCoordinator,
-            Network = scenario switch
-            {
-                EventualScenario.Crowd => new LinkFaults { LateShare = 0.3, LongDelay = TimeSpan.FromSeconds(2) },
-                EventualScenario.Forgetting => new LinkFaults
-                {
-                    LateShare = 0.2,
-                    LossShare = 0.15,
-                    LongDelay = TimeSpan.FromSeconds(4),
-                },
-                _ => LinkFaults.Good,
-            },
+            Network = new() { LateShare = scenario == EventualScenario.Crowd ? 0.3 : 0, LongDelay = TimeSpan.FromSeconds(2) },
             HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory
                 ? (2, TimeSpan.FromHours(1))
                 : null,
@@ -252,7 +242,7 @@ internal sealed record EventualProfile
             Moves = scenario is EventualScenario.CutOffMove or EventualScenario.LeavingWriter,
             Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
             Keys = 1 + random.Next(2),
-            LongestPause = TimeSpan.FromMilliseconds(60),
+            LongestPause = TimeSpan.FromMilliseconds(scenario is EventualScenario.Forgetting or >= EventualScenario.PowerLoss ? 600 : 100),
             InformedShare = scenario == EventualScenario.Forgetting ? 0.8 : 0.15,
             DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : 1.0 / 3,
             CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.3 : 1.5),

@@ -24,7 +24,7 @@ internal enum EventualScenario
     /// <summary>Messages are late, and everybody wants the same keys.</summary>
     Crowd,
 
-    /// <summary>The same, and keys are deleted and forgotten all the while.</summary>
+    /// <summary>States are late, and keys are deleted and forgotten all the while.</summary>
     Forgetting,
 
     /// <summary>All replicas stop at once, again and again.</summary>

@@ -112,8 +112,26 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         Array.ForEach(members, name => cluster.MachineOf(name).LosePowerAndRestart());
     }
 
-    /// <summary>An operator asks for comparisons, so that a failed one causes no pause between the rounds.</summary>
-    private void Forgetting(string[] members) => cluster[Row.Replicas[0].Node].Node.Partitions.Repair.Request(Row.Id);
+    private void Forgetting(string[] members)
+    {
+        cluster.Network.HoldsUp = message => TimeSpan.FromMilliseconds(message.Content switch
+        {
+            MergeRequest when _random.Next(4) == 0 => _random.Next(4000),
+            ExchangeRequest => _random.Next(100),
+            _ => 0,
+        });
+        foreach (var node in members)
+            client.Process.Start(async () =>
+            {
+                var key = client.NewKey();
+                await client.PutAsync(key, node, EventualLevel.Quorum);
+                await client.Process.PauseUpToAsync(1);
+                await client.DeleteAsync(key, node);
+            });
+
+        // As an operator can, so that no pause follows a failed comparison.
+        cluster[Row.Replicas[0].Node].Node.Partitions.Repair.Request(Row.Id);
+    }
 
     private void CutOffMove(string[] members)
     {
