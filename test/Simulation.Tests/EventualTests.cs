@@ -16,7 +16,6 @@ public sealed class EventualTests
 
     private const string Lost = "nobody who had seen it wrote, and it is not there";
     private const string Back = "and is back";
-    private const string Stuck = "do not become equal";
     private const string Dots = "has two dots";
     private const string Puts = "names two puts";
     private const string Sums = "no choice of the uncertain ones gives that";
@@ -61,35 +60,35 @@ public sealed class EventualTests
     [Theory]
     [InlineData(nameof(EventualFaults.RemoveUnseen), ConflictPolicy.ObservedRemoveSet, Unremoved, 2)]
     [InlineData(nameof(EventualFaults.RemoveUnknown), ConflictPolicy.ObservedRemoveSet, Returned, 19)]
-    [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned, 5)]
-    [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved, 3)]
-    [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved, 3)]
+    [InlineData(nameof(EventualFaults.ForgetRemoved), ConflictPolicy.LastWriterWinsMap, Returned, 6)]
+    [InlineData(nameof(EventualFaults.KeepLaterState), ConflictPolicy.LastWriterWinsMap, Unremoved, 4)]
+    [InlineData(nameof(EventualFaults.StampByClock), ConflictPolicy.Register, Unremoved, 1)]
     [InlineData(nameof(EventualFaults.HideLosers), ConflictPolicy.Register, Unlisted, 164)]
     public void An_error_of_a_data_type_is_noticed(string error, ConflictPolicy policy, string says, int seed) =>
-        IsNoticed(error, EventualScenario.None, policy, says, seed);
+        IsNoticed(error, EventualScenario.Apart, policy, says, seed);
 
     [LongTheory]
     [InlineData(nameof(EventualFaults.AckBeforeSync), nameof(EventualScenario.PowerLoss), Lost, 1)]
-    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.Forgetting), Puts, 23)]
+    [InlineData(nameof(EventualFaults.CounterPerKey), nameof(EventualScenario.Forgetting), Puts, 16)]
     [InlineData(nameof(EventualFaults.ForgetLostDisk), nameof(EventualScenario.LostWitness), Lost, 4)]
     [InlineData(nameof(EventualFaults.KeepActor), nameof(EventualScenario.LostWitness), Lost, 11)]
     [InlineData(nameof(EventualFaults.TrustShortLog), nameof(EventualScenario.LostWitness), Lost, 11)]
-    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualScenario.LostCoordinator), Lost, 1)]
-    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualScenario.Crowd), Dots, 1)]
+    [InlineData(nameof(EventualFaults.DropHint), nameof(EventualScenario.LostCoordinator), Lost, 2)]
+    [InlineData(nameof(EventualFaults.MintTwice), nameof(EventualScenario.Crowd), Dots, 2)]
     [InlineData(nameof(EventualFaults.CollectEarly), nameof(EventualScenario.Forgetting), Back, 31)]
     [InlineData(nameof(EventualFaults.IgnoreEpoch), nameof(EventualScenario.Forgetting), Back, 50)]
-    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualScenario.Forgetting), Back, 87)]
+    [InlineData(nameof(EventualFaults.RepairOneWay), nameof(EventualScenario.Forgetting), Back, 4)]
     [InlineData(nameof(EventualFaults.LeaveInNewEpoch), nameof(EventualScenario.ReturningDirectory), Back, 30)]
     [InlineData(nameof(EventualFaults.DeleteWithoutDeparture), nameof(EventualScenario.LeavingWriter), Lost, 1)]
     [InlineData(nameof(EventualFaults.ForgetBeforeHandOver), nameof(EventualScenario.LeavingWriter), Lost, 1)]
-    [InlineData(nameof(EventualFaults.ReplaceOutdated), nameof(EventualScenario.ReturningDirectory), Stuck, 1)]
-    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualScenario.CutOffMove), Lost, 10)]
-    [InlineData(nameof(EventualFaults.CountRemoteReplicas), nameof(EventualScenario.Regions), Lost, 67)]
-    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualScenario.Regions), Lost, 24)]
-    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualScenario.Crowd), Lost, 147)]
+    [InlineData(nameof(EventualFaults.ReplaceOutdated), nameof(EventualScenario.ReturningDirectory), Lost, 1)]
+    [InlineData(nameof(EventualFaults.SingleSet), nameof(EventualScenario.CutOffMove), Lost, 2)]
+    [InlineData(nameof(EventualFaults.CountRemoteReplicas), nameof(EventualScenario.Regions), Lost, 3)]
+    [InlineData(nameof(EventualFaults.EachAsQuorum), nameof(EventualScenario.Regions), Lost, 3)]
+    [InlineData(nameof(EventualFaults.NoReadRepair), nameof(EventualScenario.Crowd), Lost, 2)]
     [InlineData(nameof(EventualFaults.CountUnrepaired), nameof(EventualScenario.LostWitness), Lost, 5)]
     [InlineData(nameof(EventualFaults.ReadOneLess), nameof(EventualScenario.Crowd), Lost, 3)]
-    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualScenario.None), Sums, 26)]
+    [InlineData(nameof(EventualFaults.ForgetRequests), nameof(EventualScenario.None), Sums, 11)]
     public void An_error_is_noticed(string error, string scenario, string says, int seed) =>
         IsNoticed(error, Enum.Parse<EventualScenario>(scenario), policy: null, says, seed);
 

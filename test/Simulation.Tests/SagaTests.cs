@@ -32,10 +32,10 @@ public sealed class SagaTests
     [InlineData(nameof(SagaFaults.CallBeforeDurable), 1)]
     [InlineData(nameof(SagaFaults.SkipUndoOfUnknown), 5)]
     [InlineData(nameof(SagaFaults.GuessAppended), 1)]
-    [InlineData(nameof(SagaFaults.ForgetSent), 131)]
+    [InlineData(nameof(SagaFaults.ForgetSent), 18)]
     [InlineData(nameof(SagaFaults.NewKeyPerAttempt), 2)]
-    [InlineData(nameof(SagaFaults.AppendAnyway), 6)]
-    [InlineData(nameof(SagaFaults.SettleNothing), 13)]
+    [InlineData(nameof(SagaFaults.AppendAnyway), 9)]
+    [InlineData(nameof(SagaFaults.SettleNothing), 241)]
     [InlineData(nameof(SagaFaults.ForgetSkipped), 304)]
     public void An_error_is_noticed(string error, int seed)
     {

@@ -46,13 +46,6 @@ internal sealed class DamagedPartitions(
             }
         }
 
-        // An attempt that has failed half way leaves a replica that is neither usable nor lost.
-        foreach (var (range, id) in partitions.Own.Select(own => (own.Range.Id, own.On(nodes.Self)!.Id)))
-        {
-            if (files.IsRetired(range, id) && host.IdOf(range) == id)
-                await host.SetAsideAsync(range, id);
-        }
-
         // The view from before a restart may have a consent that has ended, and that was for other damage.
         if (catalog.Current is { } known && OwnConsents(known) is not [])
             await GiveUpAsync(await catalog.RefreshAsync(stopping), stopping);

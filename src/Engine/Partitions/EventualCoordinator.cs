@@ -82,16 +82,10 @@ internal sealed class EventualCoordinator(
         var result = await read.RunAsync(request.Key, budget.Left) with { Region = nodes.Region };
         if (result.Failure is not { Code: ErrorCode.Unavailable } failure)
             return result;
-        if (LacksOnlyRepair(result) && await budget.TryPauseAsync(Pause))
-            return result with { Failure = Repeatable($"replicas of partition {partition} are being repaired") };
-        var isBehind = await FindNewerAsync(own.Partition, budget) is not null || read.IsOutdated;
-        return result with { Failure = isBehind ? Behind(partition) : RepeatIfUnloaded(failure, replica) };
+        if (await FindNewerAsync(own.Partition, budget) is not null)
+            return result with { Failure = Repeatable($"the replicas of partition {partition} have changed") };
+        return result with { Failure = read.IsOutdated ? Behind(partition) : RepeatIfUnloaded(failure, replica) };
     }
-
-    /// <summary>A repair begins by itself, and can end while all replicas answer.</summary>
-    private static bool LacksOnlyRepair(EventualReadResult result) =>
-        result.Replicas.Any(vote => vote.Reply == EventualReply.NeedsRepair)
-        && result.Replicas.All(vote => vote.Reply is EventualReply.Ok or EventualReply.NeedsRepair);
 
     /// <summary>The one refusal after which the router of every release tries again.</summary>
     private static Failure Repeatable(string why) => Failure.NotApplied(ErrorCode.RangeMoved, why);

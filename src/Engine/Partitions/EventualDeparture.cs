@@ -1,11 +1,10 @@
-using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Storage;
-using GrainDb.Interfaces.Ranges;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Replicas;
 using Microsoft.Extensions.Logging;
 
@@ -29,29 +28,48 @@ internal sealed class EventualDeparture(
     ILogger<EventualDeparture> logger
 ) : IJob
 {
+    /// <summary>Replicas that leave in one step. They are drawn, so that waiting ones block no others.</summary>
+    private const int MaxPerStep = 16;
+
     /// <summary>A comparison may fail for a moment while a partition changes. That is no failure of the step.</summary>
     private static readonly TimeSpan QuietWait = TimeSpan.FromSeconds(10);
 
-    private readonly ConcurrentDictionary<Guid, long> _waitingSince = new();
+    /// <summary>Since when every step has left a replica waiting.</summary>
+    private long? _waitingSince;
+
+    /// <summary>It stays the same for that long, so that the log has it once.</summary>
+    private string? _problem;
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
-    public TimeSpan Interval => TimeSpan.FromMilliseconds(500);
+    public TimeSpan Interval => TimeSpan.FromSeconds(1);
 
-    public int MaxAtOnce => 4;
+    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot) =>
+        MovesIn(snapshot).Any() ? [new("left", StepAsync, why => EventualHostLog.NotDeleted(logger, why))] : [];
 
-    public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
+    /// <summary>Takes replicas one after the other, except those whose comparisons wait for other regions.</summary>
+    private async Task StepAsync(CancellationToken stopping)
     {
-        if (UnlistGone(snapshot).Any())
-            yield return new("rows", stopping => catalog.UpdateAsync(UnlistGone, stopping), LogFailure);
-        foreach (var move in MovesIn(snapshot).Where(move => FindLeft(move) is not null))
-            yield return new(move.Range, stopping => LeaveAsync(move.Range, stopping), LogFailure);
+        List<Task<string?>> attempts = [];
+        var moves = MovesIn(await catalog.RefreshAsync(stopping));
+        foreach (var move in moves.OrderBy(_ => nodes.Random.Next()).Take(MaxPerStep))
+        {
+            attempts.Add(LeaveAsync(move, stopping));
+            if (partitions.Find(move.Range)?.Configuration.Regions is null)
+                await attempts[^1].Quietly();
+        }
+
+        var all = Task.WhenAll(attempts);
+        await all.Quietly();
+        await catalog.UpdateAsync(UnlistGone, stopping);
+        if ((await all).OfType<string>().FirstOrDefault() is not { } problem)
+            (_waitingSince, _problem) = (null, null);
+        else if (time.GetElapsedTime(_waitingSince ??= time.GetTimestamp()) >= QuietWait)
+            throw new InvalidOperationException(_problem ??= problem);
     }
 
-    private void LogFailure(string reason) => EventualHostLog.NotDeleted(logger, reason);
-
     private IEnumerable<MoveRow> MovesIn(CatalogSnapshot snapshot) =>
-        snapshot.Moves.Where(move => move.Leaving is [_, ..] && partitions.Find(move.Range) is not null);
+        snapshot.Moves.Where(move => (move.Leaving ?? []).Any(left => left.Node == nodes.Self) && partitions.Find(move.Range) is not null);
 
     /// <summary>The replica of this data directory, if it has left.</summary>
     private ReplicaDescriptor? FindLeft(MoveRow move) =>
@@ -64,21 +82,19 @@ internal sealed class EventualDeparture(
         where rest.Length < move.Leaving!.Length
         select MetaChange.Put(MetaRows.MoveKey(move.Range), move with { Leaving = rest });
 
-    private async Task LeaveAsync(RangeId range, CancellationToken stopping)
+    /// <returns>Why the replica must wait; null if it need not.</returns>
+    private async Task<string?> LeaveAsync(MoveRow move, CancellationToken stopping)
     {
-        var move = (await catalog.RefreshAsync(stopping)).FindMove(range);
-        if (move is null || FindLeft(move) is not { } left || partitions.Find(range) is not { } partition)
-            return;
+        var range = move.Range;
+        if (FindLeft(move) is not { } left || partitions.Find(range) is not { } partition)
+            return null;
         var verdict = await AttemptAsync(move, partition, left.Id, stopping);
-        if (verdict.Step != DepartureStep.Wait)
-            _waitingSince.TryRemove(left.Id, out _);
-        else if (time.GetElapsedTime(_waitingSince.GetOrAdd(left.Id, time.GetTimestamp())) >= QuietWait)
-            throw new InvalidOperationException($"partition {range}: {verdict.Problem}");
         if (
             verdict.Step == DepartureStep.Reinstate
             && await catalog.UpdateAsync(now => Reinstate(now, move, partition.Range.Generation, left), stopping)
         )
             EventualHostLog.Reinstated(logger, range, partition.Range.Keyspace, left.Id);
+        return verdict.Step == DepartureStep.Wait ? $"partition {range}: {verdict.Problem}" : null;
     }
 
     /// <summary>A replica is reinstated only by the rows on which that was decided.</summary>

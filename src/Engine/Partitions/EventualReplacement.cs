@@ -96,6 +96,8 @@ internal sealed class EventualReplacement(
     private IEnumerable<MetaChange> Replace(CatalogSnapshot snapshot, EventualPartition partition)
     {
         var (range, old) = (partition.Range, partition.On(nodes.Self)!);
+        if (EventualFaults.ReplaceOutdated && FindOutdated(partition) is { } outdated)
+            storage.DeleteReplica(range.Id, outdated.Id);
         var fresh = new ReplicaDescriptor(
             nodes.Self,
             storage.FindReplica(range.Id) is { IsOpened: false } unused ? unused.Id : nodes.NewId()

@@ -33,6 +33,10 @@ internal sealed class EventualRouter(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How long a read waits for a repair. That of a whole disk can take minutes.</summary>
+    private static readonly TimeSpan RepairWait = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// A refused request is repeated while it has more time left than this, or more than a quarter of its time. An
@@ -149,20 +153,26 @@ internal sealed class EventualRouter(
             refused = refused is { Failure.Code: ErrorCode.RangeMoved } ? refused : result;
             if (route.Candidates.Count > 0 && !budget.IsOver)
                 continue;
-            if (refused.Failure is not { Code: ErrorCode.RangeMoved } moved)
-                return refused;
-            if (!await TryWaitAsync(budget, timeout, cancellationToken))
-                return T.Failed(moved with { Code = ErrorCode.Unavailable, RetryAfter = TimeSpan.FromSeconds(1) });
+            var moved = refused.Failure is { Code: ErrorCode.RangeMoved } why ? why : null;
+            var mayMend = moved is not null || (budget.Elapsed < RepairWait && LacksOnlyRepair(refused));
+            if (!mayMend || !await TryWaitAsync(moved is null ? RepairPause : Pause, budget, timeout, cancellationToken))
+                return moved is null ? refused : T.Failed(moved with { Code = ErrorCode.Unavailable, RetryAfter = TimeSpan.FromSeconds(1) });
             (route, refused) = (await FindRouteAsync(request, budget, cancellationToken), null);
         }
 
         return T.Failed(route.Refusal);
     }
 
+    /// <summary>A repair begins by itself, and can end while all replicas answer.</summary>
+    private static bool LacksOnlyRepair(object refused) =>
+        refused is EventualReadResult { Replicas: var votes }
+        && votes.Any(vote => vote.Reply == EventualReply.NeedsRepair)
+        && votes.All(vote => vote.Reply is EventualReply.Ok or EventualReply.NeedsRepair);
+
     /// <summary>Pauses, and asks for a newer view. Returns whether enough time is left to go on.</summary>
-    private async Task<bool> TryWaitAsync(TimeBudget budget, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<bool> TryWaitAsync(TimeSpan pause, TimeBudget budget, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (!await budget.TryPauseAsync(Pause, cancellationToken))
+        if (!await budget.TryPauseAsync(pause, cancellationToken))
             return false;
         await catalog.TryRefreshAsync(budget.AtMost(RefreshTimeout), time, cancellationToken);
         return budget.Left > LeastTimeToRepeat || budget.Left > timeout / 4;
@@ -178,6 +188,8 @@ internal sealed class EventualRouter(
         where T : IFailable<T>
     {
         var node = route.Candidates.Dequeue().Node;
+        if (budget.IsOver)
+            return T.Failed(Failure.NotApplied(ErrorCode.Unavailable, "no time is left"));
         if (request.Write is null && route.Candidates.Count > 0)
             budget = new(time, budget.Left / 2); // a silent replica must leave time for another
         object message = request.Write is { } write

@@ -63,6 +63,7 @@ internal sealed class EventualTransport(
     public Task<RequestAnswer?> FindRequestAsync(RangeId partition, ReplicaDescriptor to, RequestQuery query) =>
         AskAsync<RequestAnswer>(to.Node, partition, query);
 
+    /// <remarks>No answer counts as a refusal.</remarks>
     public async Task<bool?> MarkForRepairAsync(RangeId partition, ReplicaDescriptor to) =>
         await AskAsync<bool>(to.Node, partition, new MarkRequest(to.Id));
 

@@ -28,6 +28,7 @@ internal sealed class HintDelivery(
 ) : BackgroundLoop(time, logger)
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AgeingInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReopenInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Pause after a target did not take its hints.</summary>
@@ -64,7 +65,7 @@ internal sealed class HintDelivery(
             return;
         }
 
-        if (IsTime(ref _aged, options.RoundInterval) && await store.AgeAsync() is > 0 and var expired)
+        if (IsTime(ref _aged, AgeingInterval) && await store.AgeAsync() is > 0 and var expired)
             EventualHostLog.HintsExpired(Logger, expired);
         if (catalog.Current is { } snapshot)
             await HandOffAsync(store, snapshot, stopping);

@@ -258,7 +258,6 @@ internal sealed class NodeStorage
             Files.Rename(DirectoryOf(range), AsidePathOf(range, replica));
         Files.SyncDirectory(_rangesDirectory);
         Tails.SetAside(range, replica);
-        RetireReplica(range, replica);
         Unlist(range, () => Manifest.Unlist(range, replica));
         return true;
     }

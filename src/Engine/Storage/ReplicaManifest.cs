@@ -305,11 +305,14 @@ internal sealed class ReplicaManifest
             Write(_content with { Removed = WithRemoved(_content.Removed, range, replica) });
     }
 
-    /// <summary>The second half of a removal, after the files have been deleted.</summary>
+    /// <summary>
+    /// Ends a removal. A replica that is set aside is retired only here, so "retired and listed" means a deletion.
+    /// </summary>
     public void Unlist(RangeId range, Guid replica)
     {
+        var removed = IsRemoved(range, replica) ? _content.Removed : WithRemoved(_content.Removed, range, replica);
         if (Find(range)?.Id == replica)
-            Write(_content with { Replicas = _content.Replicas.Remove(range.Value) });
+            Write(_content with { Replicas = _content.Replicas.Remove(range.Value), Removed = removed });
     }
 
     /// <summary>Removes everything about a deleted range. Range ids are never reused.</summary>

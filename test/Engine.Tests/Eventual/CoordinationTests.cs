@@ -212,6 +212,19 @@ public sealed class CoordinationTests
     }
 
     [Fact]
+    public void A_read_ends_before_its_deadline_if_its_replica_is_closed()
+    {
+        var trio = new EventualTrio();
+        trio.Isolate("node1");
+        var read = trio.NewRead("node1", EventualLevel.Quorum).RunAsync("k"u8.ToArray(), TimeSpan.FromSeconds(5));
+        var began = trio.Time.GetTimestamp();
+        trio.Replica("node1").Dispose();
+
+        Assert.Equal(ErrorCode.Unavailable, trio.Run(read).Failure!.Code);
+        Assert.True(trio.Time.GetElapsedTime(began) < TimeSpan.FromSeconds(5));
+    }
+
+    [Fact]
     public void A_read_of_one_is_answered_at_once_and_repairs_beside_that()
     {
         var trio = new EventualTrio();

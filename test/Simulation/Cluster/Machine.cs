@@ -82,8 +82,8 @@ internal sealed class Machine
     /// <summary>Whether it may have found its volume without a replica, which a leader may then replace.</summary>
     public bool HadMissingDirectory { get; set; }
 
-    /// <summary>The rounds that it has led in which eventual replicas forgot tombstones.</summary>
-    public int Collections { get; set; }
+    /// <summary>The event ids of all that its processes have logged.</summary>
+    public List<int> Logged { get; } = [];
 
     public static string NameOf(int place) => $"node{place + 1}";
 

@@ -231,6 +231,7 @@ internal sealed class EventualClient(SimulatedCluster cluster, EventualHistory h
     private EventualLevel AnyLevel() =>
         _random.Next(_profile.Regions == 1 ? 6 : 10) switch
         {
+            _ when _profile.Scenario == EventualScenario.Apart => EventualLevel.One,
             0 => EventualLevel.One,
             1 => EventualLevel.All,
             6 => EventualLevel.Quorum,

@@ -109,11 +109,12 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
     /// <param name="key">The key.</param>
     /// <param name="set">What all replicas hold of it.</param>
     /// <param name="conflicts">All ended conflicts that any of them has recorded.</param>
-    public void JudgeEnd(string key, DottedSet set, IReadOnlyList<ConflictRecord> conflicts)
+    /// <param name="hasLost">Whether a replica was lost, with the writes that only it had.</param>
+    public void JudgeEnd(string key, DottedSet set, IReadOnlyList<ConflictRecord> conflicts, bool hasLost)
     {
         if (profile.HasFields)
         {
-            Fields.JudgeEnd(key, set, conflicts);
+            Fields.JudgeEnd(key, set, conflicts, hasLost);
             return;
         }
 
@@ -126,7 +127,7 @@ internal sealed class EventualHistory(World world, EventualProfile profile)
 
         foreach (
             var write in _acknowledged.Where(write =>
-                write.Key == key && (!write.Reached.IsNone || !profile.LosesDisks || ScenarioKeys.Contains(key))
+                write.Key == key && (!write.Reached.IsNone || !hasLost || ScenarioKeys.Contains(key))
             )
         )
         {

@@ -119,13 +119,15 @@ internal sealed record EventualProfile
         {
             Eventual = this,
             CatalogVoters = 1,
+            MaxDrift = Cuts || Crashes ? 0.01 : 0,
+            DeadNodeTimeout = Scenario == EventualScenario.LeavingWriter ? TimeSpan.Zero : TimeSpan.MaxValue,
             Control = new() { PingInterval = TimeSpan.FromSeconds(2) },
             CallTimeout = TimeSpan.FromSeconds(1),
             Regions = [.. places.Select(place => RegionLayout.NameOf(place / NodesPerRegion))],
             Network = Network,
             GroupCommit = GroupCommit,
             HasAbsences = HasAbsences,
-            CrashPerFileOperation = Crashes ? 0.001 : 0,
+            CrashPerFileOperation = Crashes ? 0.002 : 0,
             TroubleInterval = TimeSpan.FromSeconds(1),
             Troubles = cuts.Concat(crashes).Append(Trouble.Checkpoint).ToDictionary(trouble => trouble, _ => 1.0),
         };
@@ -242,9 +244,10 @@ internal sealed record EventualProfile
             Moves = scenario is EventualScenario.CutOffMove or EventualScenario.LeavingWriter,
             Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
             Keys = 1 + random.Next(2),
-            LongestPause = TimeSpan.FromMilliseconds(scenario is EventualScenario.Forgetting or >= EventualScenario.PowerLoss ? 600 : 100),
-            InformedShare = scenario == EventualScenario.Forgetting ? 0.8 : 0.15,
-            DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : 1.0 / 3,
+            LongestPause = TimeSpan.FromMilliseconds(scenario is EventualScenario.Forgetting or EventualScenario.Apart or EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory ? 600 : 100),
+            WallOffset = TimeSpan.FromHours(scenario == EventualScenario.Apart ? 1 : 0),
+InformedShare = scenario is EventualScenario.Forgetting or EventualScenario.Apart ? 0.8 : 0.15,
+            DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : scenario == EventualScenario.LeavingWriter ? 0 : 1.0 / 3,
             CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.3 : 1.5),
         };
 }

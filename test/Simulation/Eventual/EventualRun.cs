@@ -33,6 +33,9 @@ internal sealed record EventualRunResult(
 /// </summary>
 internal static class EventualRun
 {
+    private const int LoggedSetAside = 1152;
+    private const int LoggedForgotten = 2111;
+
     /// <param name="seed">The seed.</param>
     /// <param name="scenario">The scenario that is wanted; null for any.</param>
     /// <param name="policy">The policy that is wanted; null for any.</param>
@@ -72,8 +75,10 @@ internal static class EventualRun
             SimulatedCluster.EndsWithin
         );
         cluster.Expect(rests, $"the mended replicas do not become equal in time: {keyspace}");
+        var logged = cluster.Machines.SelectMany(node => node.Logged).ToLookup(id => id);
+        var hasLost = profile.LosesDisks && course.LostDisks + course.LostJournals + logged[LoggedSetAside].Count() > 0;
         if (!cluster.HasFailed)
-            Judge(cluster, keyspace, history);
+            Judge(cluster, keyspace, history, hasLost);
         return new(
             seed,
             [.. world.Failures],
@@ -82,7 +87,7 @@ internal static class EventualRun
             course.LostDisks,
             course.LostJournals,
             profile.HasAbsences,
-            cluster.Machines.Sum(node => node.Collections)
+            logged[LoggedForgotten].Count()
         );
 
         EventualClient NewClient(int number) => new(cluster, history, new(cluster, $"client{number}"));
@@ -105,7 +110,7 @@ internal static class EventualRun
             );
     }
 
-    private static void Judge(SimulatedCluster cluster, EventualKeyspace keyspace, EventualHistory history)
+    private static void Judge(SimulatedCluster cluster, EventualKeyspace keyspace, EventualHistory history, bool hasLost)
     {
         var replicas = keyspace.Partitions.SelectMany(keyspace.ReplicasOf).ToList();
         var conflicts = replicas
@@ -120,7 +125,7 @@ internal static class EventualRun
             var states = keyspace.ReplicasOf(row).Select(each => EventualKeyspace.StateOf(each!, row, bytes)).ToList();
             if (states.Distinct().Count() > 1)
                 cluster.World.Fail($"{key} differs although the trees do not: {string.Join(" | ", states)}");
-            history.JudgeEnd(key, states[0], conflicts);
+            history.JudgeEnd(key, states[0], conflicts, hasLost);
         }
 
         cluster.Expect(replicas.TrueForAll(replica => replica!.VerifyTree()), "a tree is not that of its states");

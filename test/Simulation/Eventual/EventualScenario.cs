@@ -30,7 +30,13 @@ internal enum EventualScenario
     /// <summary>All replicas stop at once, again and again.</summary>
     PowerLoss,
 
-    /// <summary>A replica is cut off as it leaves. It takes a write that gets no hint, and misses a deletion.</summary>
+    /// <summary>The replicas do not reach each other, and all requests have level one.</summary>
+    Apart,
+
+    /// <summary>
+    /// A node is cut off, and takes a write that gets no hint. It counts as lost, and its replica moves. Then it is up
+    /// again, but still cut off while a key is deleted.
+    /// </summary>
     LeavingWriter,
 
     /// <summary>

@@ -30,6 +30,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 
     public void Run()
     {
+        Array.ForEach(cluster.Names[1..], SetClock);
         while (!cluster.HasFailed && cluster.World.Elapsed - cluster.TroublesBegan < EventualProfile.Duration)
         {
             Wait(100, 600);
@@ -50,6 +51,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
             EventualScenario.LeavingWriter => LeavingWriter,
             EventualScenario.ReturningDirectory => ReturningDirectory,
             EventualScenario.Forgetting => Forgetting,
+            EventualScenario.Apart => Apart,
             EventualScenario.PowerLoss => PowerLoss,
             _ => null,
         };
@@ -70,13 +72,22 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
                 Move(row, node);
                 break;
             case 2 or 3 when node != cluster.Names[0]:
-                cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
+                SetClock(node);
                 break;
             case 4 or 5 when _profile.Regions > 1:
                 CutRegion(cluster.MachineOf(node).Region);
                 break;
+            case 6 or 7:
+                cluster.Begin(cluster[cluster.Any(cluster.Names)], async there =>
+                {
+                    await (there.Node.Partitions.Hints.Store?.AgeAsync() ?? Task.CompletedTask);
+                    there.Node.Partitions.Hints.Store?.Checkpoint(CancellationToken.None);
+                });
+                break;
         }
     }
+
+    private void SetClock(string node) => cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
 
     /// <summary>The nodes notice the cut after a while.</summary>
     private void CutRegion(string region)
@@ -106,6 +117,13 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         LoseDisk(members[0]);
     }
 
+    private void Apart(string[] members)
+    {
+        foreach (var from in members)
+            Array.ForEach(members, to => cluster.Network.Cut(from, to));
+        Wait(2000, 4000);
+    }
+
     private void PowerLoss(string[] members)
     {
         Wait(500, 2000);
@@ -117,7 +135,8 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         cluster.Network.HoldsUp = message => TimeSpan.FromMilliseconds(message.Content switch
         {
             MergeRequest when _random.Next(4) == 0 => _random.Next(4000),
-            ExchangeRequest => _random.Next(100),
+            RoundRequest when _random.Next(12) == 0 => _random.Next(4000),
+ExchangeRequest => _random.Next(100),
             _ => 0,
         });
         foreach (var node in members)
@@ -135,7 +154,8 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 
     private void CutOffMove(string[] members)
     {
-        if (!MoveUntilCopied(members[0]))
+        Move(Row, members[0]);
+        if (!Until(() => cluster.Catalog.FindMove(Row.Id) is { Incoming: not null } && keyspace.IsWhole))
             return;
         CutOff(members[..2]);
         Wait(500, 1200);
@@ -148,12 +168,15 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
     {
         var (only, deleted) = (client.NewKey(), client.NewKey());
         Await(() => client.PutAsync(deleted, members[1], EventualLevel.All));
-        if (!MoveUntilCopied(members[0]))
-            return;
-        CutOff(members[0]);
+        cluster.Lose(members[0], name => CutOff(name));
         Await(() => client.PutAsync(only, members[0], EventualLevel.One));
+        Until(() => cluster.Catalog.Lost.Count > 0);
+        Move(Row, members[0]);
+        Until(() => Row.On(members[0]) is null);
+        cluster.Restart(members[0]);
+        cluster.Wait(MemberTable.AnnouncedWithin);
         Await(() => client.DeleteAsync(deleted, members[1]));
-        Wait(2000, 4000);
+        Wait(5000, 6000);
     }
 
     private void ReturningDirectory(string[] members)
@@ -164,6 +187,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
             CutOff(node.Name);
         Await(() => client.PutAsync(key, node.Name, forgets ? EventualLevel.All : EventualLevel.One));
         var earlier = node.Disk;
+        LostDisks++; // the one that it has meanwhile
         node.Wipe();
         node.Start();
         cluster.Network.Heal();
@@ -210,12 +234,6 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
                 CancellationToken.None
             )
         );
-    }
-
-    private bool MoveUntilCopied(string from)
-    {
-        Move(Row, from);
-        return Until(() => cluster.Catalog.FindMove(Row.Id) is { Incoming: not null } && keyspace.IsWhole);
     }
 
     /// <summary>Clients still reach both sides.</summary>

@@ -77,13 +77,14 @@ internal sealed class FieldHistory(World world, EventualProfile profile)
     /// <param name="key">The key.</param>
     /// <param name="set">What all replicas hold of it.</param>
     /// <param name="conflicts">All ended conflicts that any of them has recorded.</param>
-    public void JudgeEnd(string key, DottedSet set, IReadOnlyList<ConflictRecord> conflicts)
+    /// <param name="hasLost">Whether a replica was lost, with the writes that only it had.</param>
+    public void JudgeEnd(string key, DottedSet set, IReadOnlyList<ConflictRecord> conflicts, bool hasLost)
     {
         var map = CrdtReading.Map(set);
         Note(key, map);
         foreach (
             var operation in _operations.Where(operation =>
-                operation.IsAcknowledged && operation.Key == key && (!operation.Reached.IsNone || !profile.LosesDisks)
+                operation.IsAcknowledged && operation.Key == key && (!operation.Reached.IsNone || !hasLost)
             )
         )
         {

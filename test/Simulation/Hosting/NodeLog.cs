@@ -14,7 +14,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
 {
     private const int BrokenReplica = 1300;
     private const int BrokenPartition = 2100;
-    private const int Forgotten = 2111;
+    private const int PartitionNotOpened = 2101;
     private const int DamagedRun = 1150;
     private const int NotReaped = 2700;
 
@@ -52,10 +52,11 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
             return;
         if (process.World.Trace.IsOn)
             machine.Trace($"[{eventId.Id}] {formatter(state, exception)} {exception?.Message}");
-        machine.Collections += eventId.Id == Forgotten ? 1 : 0;
+        machine.Logged.Add(eventId.Id);
         var isExplained = eventId.Id switch
         {
             BrokenReplica or BrokenPartition or DamagedRun => IsExplained(formatter(state, exception)),
+            PartitionNotOpened => machine.HadDiskError || Names(formatter(state, exception), "memory"),
             NotReaped => !Names(formatter(state, exception), "Exception:"), // the reaper passes it on as text
             _ => exception is null || (IsExpected(exception) && IsExplained(exception.Message)),
         };

@@ -39,6 +39,6 @@ public sealed record EventualOptions
     /// <summary>How often a replica that has changed is compared with the others.</summary>
     public TimeSpan CompareInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The pause between two rounds that collect tombstones, or that drop old hints.</summary>
+    /// <summary>The pause between two rounds of a partition that collect tombstones.</summary>
     public TimeSpan RoundInterval { get; init; } = TimeSpan.FromMinutes(1);
 }

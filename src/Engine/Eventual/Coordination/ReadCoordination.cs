@@ -88,7 +88,7 @@ public sealed class ReadCoordination
             result = round.Decide();
             if (result is null)
                 refreshes++;
-            else if (result.Failure is null || deadline.IsCompleted || !round.MaySucceedLater)
+            else if (result.Failure is null || deadline.IsCompleted || _replica.IsClosed || !round.MaySucceedLater)
                 break;
             else
                 await Task.WhenAny(Task.Delay(RepeatPause, _time, enough.Token), deadline);

@@ -44,7 +44,7 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
     private Lsn _applied;
     private long _checkpointedBytes; // of the states in the newest checkpoint
     private bool _isTorn;
-    private bool _disposed;
+    private volatile bool _disposed;
     private int _checkpointing;
 
     private EventualReplica(
@@ -302,6 +302,8 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         await _commits.Close();
         Dispose();
     }
+
+    internal bool IsClosed => _disposed;
 
     /// <summary>Closes the log and refuses waiting operations. No flush may be under way.</summary>
     public void Dispose()
