@@ -69,7 +69,9 @@ internal sealed class EventualDeparture(
     }
 
     private IEnumerable<MoveRow> MovesIn(CatalogSnapshot snapshot) =>
-        snapshot.Moves.Where(move => (move.Leaving ?? []).Any(left => left.Node == nodes.Self) && partitions.Find(move.Range) is not null);
+        snapshot.Moves.Where(move =>
+            (move.Leaving ?? []).Any(left => left.Node == nodes.Self) && partitions.Find(move.Range) is not null
+        );
 
     /// <summary>The replica of this data directory, if it has left.</summary>
     private ReplicaDescriptor? FindLeft(MoveRow move) =>
@@ -123,9 +125,10 @@ internal sealed class EventualDeparture(
         var range = move.Range;
 
         // A removal that has failed half way goes on. Its replica cannot be opened any more.
-        var verdict = storage.IsRetired(range, replica) || EventualFaults.DeleteWithoutDeparture
-            ? new(DepartureStep.Delete)
-            : await DecideAsync(move, partition, replica, cancellationToken);
+        var verdict =
+            storage.IsRetired(range, replica) || EventualFaults.DeleteWithoutDeparture
+                ? new(DepartureStep.Delete)
+                : await DecideAsync(move, partition, replica, cancellationToken);
         if (verdict.Step == DepartureStep.SetAside)
         {
             var path = storage.AsidePathOf(range, replica);

@@ -155,8 +155,12 @@ internal sealed class EventualRouter(
                 continue;
             var moved = refused.Failure is { Code: ErrorCode.RangeMoved } why ? why : null;
             var mayMend = moved is not null || (budget.Elapsed < RepairWait && LacksOnlyRepair(refused));
-            if (!mayMend || !await TryWaitAsync(moved is null ? RepairPause : Pause, budget, timeout, cancellationToken))
-                return moved is null ? refused : T.Failed(moved with { Code = ErrorCode.Unavailable, RetryAfter = TimeSpan.FromSeconds(1) });
+            if (
+                !mayMend || !await TryWaitAsync(moved is null ? RepairPause : Pause, budget, timeout, cancellationToken)
+            )
+                return moved is null
+                    ? refused
+                    : T.Failed(moved with { Code = ErrorCode.Unavailable, RetryAfter = TimeSpan.FromSeconds(1) });
             (route, refused) = (await FindRouteAsync(request, budget, cancellationToken), null);
         }
 
@@ -170,7 +174,12 @@ internal sealed class EventualRouter(
         && votes.All(vote => vote.Reply is EventualReply.Ok or EventualReply.NeedsRepair);
 
     /// <summary>Pauses, and asks for a newer view. Returns whether enough time is left to go on.</summary>
-    private async Task<bool> TryWaitAsync(TimeSpan pause, TimeBudget budget, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<bool> TryWaitAsync(
+        TimeSpan pause,
+        TimeBudget budget,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!await budget.TryPauseAsync(pause, cancellationToken))
             return false;

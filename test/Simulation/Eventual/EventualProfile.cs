@@ -232,7 +232,11 @@ internal sealed record EventualProfile
             Scenario = scenario,
             Policy = ConflictPolicy.Siblings,
             Sloppy = scenario == EventualScenario.LostCoordinator,
-            Network = new() { LateShare = scenario == EventualScenario.Crowd ? 0.3 : 0, LongDelay = TimeSpan.FromSeconds(2) },
+            Network = new()
+            {
+                LateShare = scenario == EventualScenario.Crowd ? 0.3 : 0,
+                LongDelay = TimeSpan.FromSeconds(2),
+            },
             HintBounds = scenario is EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory
                 ? (2, TimeSpan.FromHours(1))
                 : null,
@@ -244,10 +248,21 @@ internal sealed record EventualProfile
             Moves = scenario is EventualScenario.CutOffMove or EventualScenario.LeavingWriter,
             Rounds = scenario == EventualScenario.Forgetting || random.Next(2) == 0,
             Keys = 1 + random.Next(2),
-            LongestPause = TimeSpan.FromMilliseconds(scenario is EventualScenario.Forgetting or EventualScenario.Apart or EventualScenario.LeavingWriter or EventualScenario.ReturningDirectory ? 600 : 100),
+            LongestPause = TimeSpan.FromMilliseconds(
+                scenario
+                    is EventualScenario.Forgetting
+                        or EventualScenario.Apart
+                        or EventualScenario.LeavingWriter
+                        or EventualScenario.ReturningDirectory
+                    ? 600
+                    : 100
+            ),
             WallOffset = TimeSpan.FromHours(scenario == EventualScenario.Apart ? 1 : 0),
-InformedShare = scenario is EventualScenario.Forgetting or EventualScenario.Apart ? 0.8 : 0.15,
-            DeleteShare = scenario == EventualScenario.Forgetting ? 0.7 : scenario == EventualScenario.LeavingWriter ? 0 : 1.0 / 3,
+            InformedShare = scenario is EventualScenario.Forgetting or EventualScenario.Apart ? 0.8 : 0.15,
+            DeleteShare =
+                scenario == EventualScenario.Forgetting ? 0.7
+                : scenario == EventualScenario.LeavingWriter ? 0
+                : 1.0 / 3,
             CareInterval = TimeSpan.FromSeconds(scenario == EventualScenario.Forgetting ? 0.3 : 1.5),
         };
 }

@@ -110,7 +110,12 @@ internal static class EventualRun
             );
     }
 
-    private static void Judge(SimulatedCluster cluster, EventualKeyspace keyspace, EventualHistory history, bool hasLost)
+    private static void Judge(
+        SimulatedCluster cluster,
+        EventualKeyspace keyspace,
+        EventualHistory history,
+        bool hasLost
+    )
     {
         var replicas = keyspace.Partitions.SelectMany(keyspace.ReplicasOf).ToList();
         var conflicts = replicas

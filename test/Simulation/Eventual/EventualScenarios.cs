@@ -87,7 +87,8 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         }
     }
 
-    private void SetClock(string node) => cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
+    private void SetClock(string node) =>
+        cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
 
     /// <summary>The nodes notice the cut after a while.</summary>
     private void CutRegion(string region)
@@ -132,13 +133,16 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 
     private void Forgetting(string[] members)
     {
-        cluster.Network.HoldsUp = message => TimeSpan.FromMilliseconds(message.Content switch
-        {
-            MergeRequest when _random.Next(4) == 0 => _random.Next(4000),
-            RoundRequest when _random.Next(12) == 0 => _random.Next(4000),
-ExchangeRequest => _random.Next(100),
-            _ => 0,
-        });
+        cluster.Network.HoldsUp = message =>
+            TimeSpan.FromMilliseconds(
+                message.Content switch
+                {
+                    MergeRequest when _random.Next(4) == 0 => _random.Next(4000),
+                    RoundRequest when _random.Next(12) == 0 => _random.Next(4000),
+                    ExchangeRequest => _random.Next(100),
+                    _ => 0,
+                }
+            );
         foreach (var node in members)
             client.Process.Start(async () =>
             {
