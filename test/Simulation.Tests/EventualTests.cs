@@ -1,6 +1,9 @@
 using GrainDb.Engine.Eventual;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Eventual;
+using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Disks;
 using GrainDb.Simulation.Eventual;
 
 namespace GrainDb.Simulation.Tests;
@@ -102,6 +105,26 @@ public sealed class EventualTests
             )
             .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
         Assert.Equal(DeliberateErrors.NamesIn(typeof(EventualFaults)).Order(), named.Order());
+    }
+
+    [Fact]
+    public void A_move_ends_although_the_old_files_cannot_be_deleted_at_first()
+    {
+        using var cluster = new SimulatedCluster(new(seed: 1, Trace.None), new EventualProfile().ToCluster());
+        var (keyspace, left) = (new EventualKeyspace(cluster), cluster.MachineOf("node2"));
+        keyspace.Create(firstPlace: 1);
+        var row = keyspace.Partitions[0];
+        left.HadDiskError = true;
+        left.Disk.Faults = call =>
+            call.Kind == DiskOperationKind.DeleteDirectory ? DiskFault.InputOutput : DiskFault.None;
+        cluster.Change(view => OperationRows.RowsOf(view, new(row, ["node5", "node3", "node4"], default), ""));
+        cluster.Wait(TimeSpan.FromSeconds(8));
+        Assert.True(left.Holds(row.Id) && left.Program.Storage.IsRetired(row.Id, row.On(left.Name)!.Id));
+
+        left.Disk.Faults = _ => DiskFault.None;
+
+        Assert.True(cluster.Until(() => !keyspace.IsMoving && !left.Holds(row.Id), SimulatedCluster.EndsWithin));
+        Assert.Empty(cluster.World.Failures);
     }
 
     [Fact]

@@ -63,6 +63,8 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
     {
         var row = cluster.Any(keyspace.Partitions);
         var node = cluster.Any(row.Nodes);
+        if (_profile is { Rounds: true, Regions: 1, Policy: ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins })
+            PutAndDelete(node);
         switch (_random.Next(8))
         {
             case 0 when _profile.LosesDisks:
@@ -143,7 +145,14 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
                     _ => 0,
                 }
             );
-        foreach (var node in members)
+        Array.ForEach(members, PutAndDelete);
+
+        // As an operator can, so that no pause follows a failed comparison.
+        cluster[Row.Replicas[0].Node].Node.Partitions.Repair.Request(Row.Id);
+    }
+
+    /// <summary>The keys that all clients share are rarely dead for long enough to be forgotten.</summary>
+    private void PutAndDelete(string node) =>
             client.Process.Start(async () =>
             {
                 var key = client.NewKey();
@@ -151,10 +160,6 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
                 await client.Process.PauseUpToAsync(1);
                 await client.DeleteAsync(key, node);
             });
-
-        // As an operator can, so that no pause follows a failed comparison.
-        cluster[Row.Replicas[0].Node].Node.Partitions.Repair.Request(Row.Id);
-    }
 
     private void CutOffMove(string[] members)
     {
