@@ -16,8 +16,7 @@ internal sealed class EventualKeyspace(SimulatedCluster cluster)
     public bool IsWhole =>
         Partitions.SelectMany(ReplicasOf).All(replica => replica?.Standing is { NeedsRepair: false, IsJoined: true });
 
-    /// <summary>The catalog's own range does not count: a reader with a wrong clock never catches up.</summary>
-    public bool IsMoving => cluster.Catalog.Moves.Any(move => move.Range != RangeId.Meta && move is not { IsReached: true, Leaving: null or [] });
+    public bool IsMoving => cluster.Catalog.Moves.Any(move => move is not { IsReached: true, Leaving: null or [] });
 
     /// <summary>Whether all replicas are equal, and nothing is left to do.</summary>
     public bool IsAtRest =>

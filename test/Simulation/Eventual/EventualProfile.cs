@@ -175,6 +175,7 @@ internal sealed record EventualProfile
             {
                 Scenario = EventualScenario.Regions,
                 Regions = 2 + random.Next(2),
+                WallOffset = Profile.MaxClockOffset / 4, // the catalog may get voters in all regions
                 LongestPause = TimeSpan.FromMilliseconds(200),
             };
         if (scenario is { } chosen and not EventualScenario.None)

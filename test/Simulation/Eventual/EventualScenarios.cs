@@ -3,6 +3,7 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Cluster;
 
 namespace GrainDb.Simulation.Eventual;
@@ -26,6 +27,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
     private bool MayLoseDisk =>
         keyspace is { IsWhole: true, IsMoving: false }
         && (!_profile.Sloppy || LostDisks + LostJournals == 0)
+        && (_profile.Regions == 1 || DiskTroubles.IsEveryVoterSound(cluster, RangeId.Meta))
         && cluster.Machines.All(node => node.Absence is null);
 
     public void Run()
@@ -153,13 +155,13 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 
     /// <summary>The keys that all clients share are rarely dead for long enough to be forgotten.</summary>
     private void PutAndDelete(string node) =>
-            client.Process.Start(async () =>
-            {
-                var key = client.NewKey();
-                await client.PutAsync(key, node, EventualLevel.Quorum);
-                await client.Process.PauseUpToAsync(1);
-                await client.DeleteAsync(key, node);
-            });
+        client.Process.Start(async () =>
+        {
+            var key = client.NewKey();
+            await client.PutAsync(key, node, EventualLevel.Quorum);
+            await client.Process.PauseUpToAsync(1);
+            await client.DeleteAsync(key, node);
+        });
 
     private void CutOffMove(string[] members)
     {
