@@ -1,5 +1,6 @@
 using GrainDb.Providers;
 using GrainDb.Providers.Registration;
+using GrainDb.Providers.Storage;
 using GrainDb.Providers.Views;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -36,6 +37,7 @@ public static class GrainDbEventStorage
         // Only with a provider of its own does Orleans register the protocol's services and the look-up of the default.
         var services = silo.AddCustomStorageBasedLogConsistencyProvider("GrainDb.ProtocolServices").Services;
         services.TryAddSingleton<Databases>();
+        services.AddMetrics().TryAddSingleton<LateCopies>();
         services.TryAddEnumerable(
             ServiceDescriptor.Transient<
                 IPostConfigureOptions<GrainDbEventStorageOptions>,

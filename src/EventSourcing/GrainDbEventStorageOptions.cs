@@ -21,9 +21,12 @@ public sealed class GrainDbEventStorageOptions()
     /// <summary>Turns events and snapshots into bytes. By default it is that of the silo, which writes JSON.</summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
+    /// <summary>Whether an event is refused if it does not read back as it was. True by default.</summary>
+    public bool CheckEvents { get; set; } = true;
+
     /// <summary>
-    /// The name of the grain storage in which Orleans' <c>LogStorage</c> has kept the events. A grain copies its log
-    /// from there at its first activation. Nobody may write to those logs any more.
+    /// The name of a grain storage in which Orleans' <c>LogStorage</c> has kept the events. A grain copies its log at
+    /// its first activation, from there or from its own grain storage. Nobody may write to those logs any more.
     /// </summary>
     public string? MigrateFrom { get; set; }
 }

@@ -25,5 +25,10 @@ public sealed class GrainDbStorageOptions() : GrainDbProviderOptions("orleans-st
     /// </summary>
     public string? MigrateFrom { get; set; }
 
+    /// <summary>
+    /// Whether a copy from <see cref="MigrateFrom"/> is refused if it does not read back as it was. True by default.
+    /// </summary>
+    public bool CheckCopies { get; set; } = true;
+
     internal TimeSpan? GivenRetention { get; private set; }
 }

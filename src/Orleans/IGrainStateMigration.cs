@@ -14,6 +14,8 @@ public interface IGrainStateMigration
     /// <exception cref="InvalidOperationException">
     /// The storage has no <see cref="GrainDbStorageOptions.MigrateFrom"/>.
     /// </exception>
+    /// <exception cref="ArgumentException">No running silo has the grain type of an id.</exception>
+    /// <exception cref="OrleansException">A copy would not read back as it was, so it is not stored.</exception>
     Task<long> CopyAsync<T>(
         IEnumerable<GrainId> grainIds,
         string stateName,

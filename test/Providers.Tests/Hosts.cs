@@ -7,6 +7,7 @@ using GrainDb.Server;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit;
 
@@ -66,6 +67,19 @@ public sealed class Hosts : IAsyncLifetime
             .Build();
     }
 
+    public string? ConnectionOf(Way way) => way == Way.Network ? Connection : null;
+
+    /// <summary>A further silo. Its providers without a connection string call the node directly.</summary>
+    public IHost BuildBeside(string service, Action<ISiloBuilder> add) =>
+        Build(
+            silo =>
+            {
+                silo.Services.AddSingleton<IOwnNodeRows>(new Events.FaultyRows(NewTable(Way.OwnNode).Database));
+                add(silo.UseGrainDbClustering(Connection));
+            },
+            $"Orleans:ServiceId={service}"
+        );
+
     public T Grain<T>(Way way, string? key = null)
         where T : IGrainWithStringKey => this[way].GetRequiredService<IGrainFactory>().GetGrain<T>(key ?? NewName());
 
@@ -106,7 +120,18 @@ public sealed class Hosts : IAsyncLifetime
             Build(
                 silo =>
                     add(silo)
-                        .AddMemoryGrainStorage("old")
+                        .AddMemoryGrainStorage("old", options =>
+                            options.Configure<Serializer>(
+                                (old, binary) => old.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)
+                            )
+                        )
+                        .AddGrainDbGrainStorage("unchecked", options =>
+                            (options.ConnectionString, options.MigrateFrom, options.CheckCopies) = (
+                                connection,
+                                "old",
+                                false
+                            )
+                        )
                         .AddGrainDbGrainStorage("new", options =>
                             (options.ConnectionString, options.MigrateFrom) = (connection, "old")
                         )

@@ -7,7 +7,6 @@ using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
 using GrainDb.Server;
 using GrainDb.Server.Hosting;
-using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Xunit;
 
@@ -143,7 +142,7 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         return new(
             new GrainDbGrainStorage(
                 states,
-                new(states, old: null, silo.GetRequiredService<IActivatorProvider>()),
+                new(states, old: null, checksCopies: true, silo),
                 silo
             ),
             GrainId.Create("slot", "a")

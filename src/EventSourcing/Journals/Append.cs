@@ -5,6 +5,9 @@ namespace GrainDb.Providers.Journals;
 /// <summary>The events of one transaction.</summary>
 internal sealed class Append
 {
+    /// <summary>The parameter of a media type that has an <see cref="Id"/>.</summary>
+    public const string Parameter = "append";
+
     private const int FullEvents = 1000;
     private const int FullBytes = 4 << 20;
 

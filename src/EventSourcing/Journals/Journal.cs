@@ -140,7 +140,7 @@ internal sealed class Journal(RowTable table, GrainId grain)
 
     private static int CountOf(Row? head) => head?.Read<int>() ?? 0;
 
-    private static string? AppendOf(Row? row) => row?.Value.Parameter(MediaParameters.AppendId);
+    private static string? AppendOf(Row? row) => row?.Value.Parameter(Append.Parameter);
 
     private static InvalidDataException Missing(string key) => new($"The row '{key}' is missing.");
 
@@ -167,7 +167,7 @@ internal sealed class Journal(RowTable table, GrainId grain)
     private async Task<string?> WriteAsync(Append append, int after, RowWrite head)
     {
         var events = append.Events.Select(
-            (value, index) => table.Put(KeyOf(after + 1 + index), value.With(MediaParameters.AppendId, append.Id))
+            (value, index) => table.Put(KeyOf(after + 1 + index), value.With(Append.Parameter, append.Id))
         );
         try
         {

@@ -22,14 +22,16 @@ internal sealed class ConfirmedView<TView, TEvent>(
 {
     private Head _head = Head.Absent;
 
-    /// <summary>Null without a migration.</summary>
-    public required Func<Task<IEnumerable<Blob>>>? ReadOldLog { get; init; }
+    public required OldLog<TView, TEvent> OldLog { get; init; }
+
+    public required bool ChecksEvents { get; init; }
 
     public TView State { get; set; } = null!;
 
     public int Count => _head.End.Count;
 
-    public Blob Encode(TEvent raised) => format.Encode(raised);
+    public Blob Encode(TEvent raised) =>
+        Encode(raised, StoredAs.Event, "Change the event's type, or the option GrainStorageSerializer.");
 
     public async Task RefreshAsync()
     {
@@ -67,10 +69,21 @@ internal sealed class ConfirmedView<TView, TEvent>(
         snapshots.Reset();
     }
 
+    /// <summary>Unlike a snapshot, an event cannot be made again.</summary>
+    private Blob Encode(TEvent raised, StoredAs kind, string remedy)
+    {
+        var value = format.Encode(raised);
+        return ChecksEvents && format.FindLoss(raised, value, kind) is { } loss
+            ? throw new InvalidDataException($"An event is refused. {loss} {remedy}")
+            : value;
+    }
+
     private async Task LoadAsync()
     {
-        if (ReadOldLog is not null)
-            await journal.MigrateAsync(ReadOldLog);
+        // All events are checked before the first is written.
+        await journal.MigrateAsync(async () =>
+            (await OldLog.ReadAsync()).ConvertAll(each => Encode(each, StoredAs.Copy, StateMigration.KeepSerializer))
+        );
         if (await snapshots.ReadAsync() is { } snapshot)
         {
             if (await TryReplayAsync(snapshot.State, snapshot.Position))

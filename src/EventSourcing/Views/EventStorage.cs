@@ -1,4 +1,4 @@
-using GrainDb.Client;
+using System.Reflection;
 using GrainDb.Providers.Journals;
 using GrainDb.Providers.Registration;
 using GrainDb.Providers.Storage;
@@ -6,7 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.EventSourcing;
-using Orleans.EventSourcing.LogStorage;
+using Orleans.Providers;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Views;
@@ -15,6 +15,7 @@ namespace GrainDb.Providers.Views;
 internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly GrainDbEventStorageOptions _options;
+    private readonly IServiceProvider _silo;
     private readonly StateFormat _format;
     private readonly IGrainStorage? _old;
     private readonly IGrainContextAccessor _current;
@@ -24,6 +25,7 @@ internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipa
     public EventStorage(string name, IServiceProvider silo)
     {
         var provider = $"event storage '{name}'";
+        _silo = silo;
         _options = silo.GetOptionsByName<GrainDbEventStorageOptions>(name);
         if (_options.SnapshotEvery < 0)
             throw Databases.Wrong(provider, $"SnapshotEvery is {_options.SnapshotEvery}; it must be 0 or more.");
@@ -55,7 +57,13 @@ internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipa
         var snapshots = new Snapshots<TLogView>(journal, _format, _options, _logger);
         var view = new ConfirmedView<TLogView, TLogEntry>(journal, snapshots, _format, TryApply)
         {
-            ReadOldLog = _old is null ? null : ReadOldLogAsync,
+            OldLog = new(
+                services.GrainId,
+                grainTypeName,
+                OldStoragesOf(hostGrain.GetType()),
+                _silo.GetRequiredService<LateCopies>()
+            ),
+            ChecksEvents = _options.CheckEvents,
         };
         var attempts = new Attempts(_current.GrainContext, hostGrain, services, _logger, _stopping);
         return new EventAdaptor<TLogView, TLogEntry>(hostGrain, initialState, services, view, attempts);
@@ -74,12 +82,14 @@ internal sealed class EventStorage : ILogViewAdaptorFactory, ILifecycleParticipa
                 return false;
             }
         }
+    }
 
-        async Task<IEnumerable<Blob>> ReadOldLogAsync()
-        {
-            var stored = new LogStateWithMetaDataAndETag<TLogEntry>();
-            await _old.ReadStateAsync(grainTypeName, services.GrainId, stored);
-            return stored.State?.Log.Select(_format.Encode) ?? [];
-        }
+    /// <summary>Orleans would choose the grain's storage in this way, but fail if the silo has none.</summary>
+    private IGrainStorage[] OldStoragesOf(Type grain)
+    {
+        var own = grain.GetCustomAttributes<StorageProviderAttribute>().FirstOrDefault() is { } named
+            ? _silo.GetKeyedService<IGrainStorage>(named.ProviderName)
+            : _silo.GetService<IGrainStorage>();
+        return [.. new[] { _old, own }.OfType<IGrainStorage>().Distinct()];
     }
 }

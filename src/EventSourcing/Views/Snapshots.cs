@@ -1,6 +1,7 @@
 using System.Globalization;
 using GrainDb.Client;
 using GrainDb.Providers.Journals;
+using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -19,6 +20,7 @@ internal sealed class Snapshots<TView>(
 {
     private const string Events = "events";
     private const string Version = "version";
+    private const string Shape = "shape";
 
     /// <summary>The events of the last snapshot that was read, written or skipped.</summary>
     private int _lastCount;
@@ -39,11 +41,11 @@ internal sealed class Snapshots<TView>(
         {
             if (NumberOf(value, Version) != options.SnapshotVersion)
                 return null;
+            var state = format.Decode<TView>(value) ?? throw new InvalidDataException("It is null.");
+            if (value.Parameter(Shape) != StateShape.HashOf(state))
+                return null;
             _lastCount = NumberOf(value, Events);
-            return new(
-                format.Decode<TView>(value) ?? throw new InvalidDataException("It is null."),
-                new(_lastCount, value.Parameter(MediaParameters.AppendId))
-            );
+            return new(state, new(_lastCount, value.Parameter(Append.Parameter)));
         }
         catch (Exception exception)
         {
@@ -78,15 +80,16 @@ internal sealed class Snapshots<TView>(
             value = format.Encode(state);
             if (StateLacksEvent)
                 Skip("Its code has thrown at an event.");
-            else if (StateComparison.FindDifference(state, format.Decode<TView>(value)) is { } member)
-                Skip($"The serializer does not restore {member}.");
+            else if (format.FindLoss(state, value, StoredAs.Snapshot) is { } loss)
+                Skip(loss);
             else
                 await journal.WriteSnapshotAsync(
                     head,
                     value
                         .With(Events, head.End.Count)
-                        .With(MediaParameters.AppendId, head.End.AppendId)
+                        .With(Append.Parameter, head.End.AppendId)
                         .With(Version, options.SnapshotVersion)
+                        .With(Shape, StateShape.HashOf(state))
                 );
         }
         catch (Exception exception)

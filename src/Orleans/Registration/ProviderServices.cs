@@ -9,7 +9,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
 using Orleans.Providers;
-using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Registration;
@@ -30,6 +29,7 @@ internal static class ProviderServices
         ArgumentException.ThrowIfNullOrEmpty(name);
         var provider = $"grain storage '{name}'";
         services.TryAddSingleton<Databases>();
+        services.AddMetrics().TryAddSingleton<LateCopies>();
         services.TryAddEnumerable(
             ServiceDescriptor.Transient<
                 IPostConfigureOptions<GrainDbStorageOptions>,
@@ -40,11 +40,7 @@ internal static class ProviderServices
             host.GetRequiredService<Databases>().Open(provider, OptionsOf(host)),
             OptionsOf(host).GrainStorageSerializer
         ));
-        Add(host => new StateMigration(
-            Get<StateFormat>(host),
-            OldStorage(host),
-            host.GetRequiredService<IActivatorProvider>()
-        ));
+        Add(host => new StateMigration(Get<StateFormat>(host), OldStorage(host), OptionsOf(host).CheckCopies, host));
         Add(host => new GrainDbGrainStorage(Get<StateFormat>(host), Get<StateMigration>(host), host));
         Add<IGrainStorage>(Get<GrainDbGrainStorage>);
         Add<IGrainStateMigration>(Get<StateMigration>);

@@ -25,6 +25,17 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
         return entry is null ? null : new Row(key, entry.Value, entry.Version);
     }
 
+    public async Task<IEnumerable<Row>> GetManyAsync(
+        string keyspace,
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken
+    )
+    {
+        var found = await CallAsync(() => client.Keyspace(keyspace).GetManyAsync([.. keys], cancellationToken));
+        return keys.Zip(found, (key, entry) => entry is null ? null : new Row(key, entry.Value, entry.Version))
+            .OfType<Row>();
+    }
+
     public async IAsyncEnumerable<RowPage> ScanAsync(
         string keyspace,
         string start,
@@ -80,7 +91,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
                 request.CheckVersion(rows, key, expected);
 
             if (value is { } bytes)
-                request.Put(rows, key, bytes);
+                request.Put(rows, key, bytes, write.TimeToLive);
             else if (!write.IsCheck)
                 request.Delete(rows, key);
         }

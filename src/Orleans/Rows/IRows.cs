@@ -14,6 +14,13 @@ internal interface IRows
     /// <summary>Reads a row now, or at the version <paramref name="asOf"/>.</summary>
     ValueTask<Row?> GetAsync(string keyspace, string key, string? asOf, CancellationToken cancellationToken);
 
+    /// <summary>Reads those of at most 1 000 rows that exist.</summary>
+    Task<IEnumerable<Row>> GetManyAsync(
+        string keyspace,
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken
+    );
+
     /// <summary>
     /// Reads the keys from a start to before an end. There is at least one page, and all show one snapshot.
     /// </summary>

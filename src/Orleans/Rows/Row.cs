@@ -28,4 +28,7 @@ internal sealed record RowWrite(string Keyspace, string Key, Blob? Value, string
 {
     /// <summary>The row stays as it is, and only its condition counts. Only for a transaction.</summary>
     public bool IsCheck { get; init; }
+
+    /// <summary>After this time the row expires. Only for a transaction.</summary>
+    public TimeSpan? TimeToLive { get; init; }
 }

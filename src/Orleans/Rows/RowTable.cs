@@ -57,6 +57,23 @@ internal sealed class RowTable
         }
     }
 
+    /// <inheritdoc cref="IRows.GetManyAsync"/>
+    public async Task<Dictionary<string, Row>> GetManyAsync(
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken
+    )
+    {
+        if (keys is [var only])
+            return await GetAsync(only, cancellationToken) is { } row
+                ? new(StringComparer.Ordinal) { [only] = row }
+                : [];
+        await PrepareAsync(cancellationToken);
+        return (await Database.GetManyAsync(_keyspace, keys, cancellationToken)).ToDictionary(
+            row => row.Key,
+            StringComparer.Ordinal
+        );
+    }
+
     /// <summary>
     /// Commits all writes or none. Returns null if a condition failed, and else the version of the puts.
     /// </summary>

@@ -13,17 +13,24 @@ internal sealed partial class GrainDbGrainStorage(
     IServiceProvider services
 ) : IGrainStorage, ICancellableStorage, ILifecycleParticipant<ISiloLifecycle>
 {
-    private readonly RowTable _table = states.Table;
     private readonly IActivatorProvider _activators = services.GetRequiredService<IActivatorProvider>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<GrainDbGrainStorage>>();
 
-    public IRows Database => _table.Database;
+    public IRows Database => states.Table.Database;
+
+    public StateFormat Format => states;
+
+    public StateMigration Migration => migration;
 
     /// <summary>The services of its silo.</summary>
     public IServiceProvider Services => services;
 
     public void Participate(ISiloLifecycle observer) =>
-        observer.Subscribe(nameof(GrainDbGrainStorage), ServiceLifecycleStage.ApplicationServices, _table.StartAsync);
+        observer.Subscribe(
+            nameof(GrainDbGrainStorage),
+            ServiceLifecycleStage.ApplicationServices,
+            states.Table.StartAsync
+        );
 
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
@@ -44,12 +51,6 @@ internal sealed partial class GrainDbGrainStorage(
         try
         {
             var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
-
-            // A stream's subscriptions are read whenever a subscriber is activated, and decoding costs most of that.
-            // Orleans writes each change of them at once, and ends the activation if that fails.
-            if (grainState.RecordExists && row?.Version == grainState.ETag && Subscriptions.Are(grainState.State))
-                return;
-
             var exists = StateFormat.IsState(row?.Value);
             grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
             (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);
@@ -71,7 +72,7 @@ internal sealed partial class GrainDbGrainStorage(
         var outbox = Outbox.Take();
         try
         {
-            var write = _table.Put(
+            var write = states.Table.Put(
                 states.KeyOf(grainId, stateName),
                 states.Encode(grainState.State),
                 Expected(grainState)
@@ -117,12 +118,12 @@ internal sealed partial class GrainDbGrainStorage(
             grainState.ETag = await CommitAsync(
                 stateName,
                 grainId,
-                [_table.Put(key, StateFormat.Cleared, expected)],
+                [states.Table.Put(key, StateFormat.Cleared, expected)],
                 cancellationToken
             );
         else
         {
-            await CommitAsync(stateName, grainId, [_table.Delete(key, expected)], cancellationToken);
+            await CommitAsync(stateName, grainId, [states.Table.Delete(key, expected)], cancellationToken);
             grainState.ETag = null;
         }
 
@@ -161,7 +162,7 @@ internal sealed partial class GrainDbGrainStorage(
         }
         catch (GrainDbStorageException exception) when (exception.IsTooLarge)
         {
-            var stored = (await _table.GetAsync(write.Key, cancellationToken))?.Value;
+            var stored = (await states.Table.GetAsync(write.Key, cancellationToken))?.Value;
             var accepted = StateFormat.IsState(stored) ? Subscriptions.Count(states.Decode<T>(stored.Value)!) : 0;
             if (Subscriptions.Count(state!) > accepted)
                 throw exception.About($"The stream has {accepted} subscribers, and no room for another");
@@ -182,7 +183,7 @@ internal sealed partial class GrainDbGrainStorage(
     {
         try
         {
-            return await _table.CommitAsync(writes, cancellationToken)
+            return await states.Table.CommitAsync(writes, cancellationToken)
                 ?? throw Conflict(stateName, grain, writes[0].Expected);
         }
         catch (GrainDbStorageException exception)

@@ -49,6 +49,24 @@ internal sealed class StateFormat(RowTable table, IGrainStorageSerializer serial
 
     public Blob Encode<T>(T state) => new(serializer.Serialize(state).ToMemory(), _mediaType);
 
+    /// <summary>Reads a value back before it is stored.</summary>
+    /// <returns>A sentence that names what the serializer loses; null if it loses nothing.</returns>
+    public string? FindLoss<T>(T original, Blob value, StoredAs kind)
+    {
+        if (original is null)
+            return null;
+        try
+        {
+            return StateComparison.FindDifference(original, Decode<T>(value), kind) is { } member
+                ? $"The serializer does not restore {member}."
+                : null;
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return $"The serializer cannot read {original.GetType().Name} back: {exception.Message}";
+        }
+    }
+
     public T? Decode<T>(Blob value)
     {
         // A person has repaired the state in an editor. The bytes of another serializer can look like a mark.

@@ -3,8 +3,8 @@ using System.Collections;
 namespace GrainDb.Providers.Storage;
 
 /// <summary>
-/// The state in which Orleans keeps the subscribers of one stream. It also writes the stream's producer there, and
-/// delivers nothing until that succeeds. So a write that adds no subscriber must fit, if need be compressed.
+/// The state in which Orleans keeps the subscribers of one stream. The agents of other providers and of 0.4.0 also
+/// write themselves there before they deliver. So a write that adds no subscriber must fit, if need be compressed.
 /// </summary>
 internal static class Subscriptions
 {

@@ -56,6 +56,32 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
         }
     }
 
+    public async Task<IEnumerable<Row>> GetManyAsync(
+        string keyspace,
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken
+    )
+    {
+        var request = new TransactRequest
+        {
+            Reads =
+            [
+                .. keys.Select(key => new TransactRead(
+                    keyspace,
+                    KeyText.Encode(key),
+                    IsScan: false,
+                    End: null,
+                    Limit: 0
+                )),
+            ],
+        };
+        var result = await RunAsync(
+            () => Node.Transactions.TransactAsync(request, Node.Timeout, cancellationToken),
+            cancellationToken
+        );
+        return Require(result).Reads.Select(read => read.Item).OfType<ScanItem>().Select(ToRow);
+    }
+
     public async IAsyncEnumerable<RowPage> ScanAsync(
         string keyspace,
         string start,
@@ -237,7 +263,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                 value.Bytes.ToArray(),
                 value.MediaType,
                 WriteCondition.None,
-                TimeToLive: null
+                write.TimeToLive
             )
             : KeyText.Deletion(write.Key);
 

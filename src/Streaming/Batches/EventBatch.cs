@@ -24,6 +24,10 @@ internal sealed record EventBatch(
     [field: NonSerialized]
     public int? InHandler { get; private set; }
 
+    /// <summary>The receipt: Orleans asks for the events only if the subscription has a handler.</summary>
+    [field: NonSerialized]
+    public bool WasOpened { get; set; }
+
     /// <summary>The batches of a call. With <c>BatchContainerBatchSize</c>, Orleans sends several at once.</summary>
     public static List<T> PartsOf<T>(object? argument) =>
         argument switch
@@ -35,6 +39,7 @@ internal sealed record EventBatch(
 
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
+        WasOpened = true;
         foreach (var (index, item) in Stored.Events.Index().Skip(Handled))
         {
             if (item is not T && (item is not null || default(T) is not null))

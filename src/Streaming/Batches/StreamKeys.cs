@@ -1,3 +1,4 @@
+using System.Globalization;
 using GrainDb.Providers.Rows;
 using Orleans.Configuration;
 using Orleans.Streams;
@@ -19,6 +20,25 @@ internal sealed class StreamKeys(string root, string provider)
 
     public string Skipped => $"{_prefix}skipped/";
 
+    public string Implicit => $"{_prefix}implicit/";
+
+    /// <summary>It lies in its queue, so that a silo of 0.4.0 still delivers it.</summary>
+    public static string ParkedOf(string queue, StreamId stream, long position) =>
+        $"{queue}parked/{RowKey.Part(stream.Namespace.Span)}/{RowKey.Part(stream.Key.Span)}/{position:x16}";
+
+    public static bool IsParked(string queue, string key) => key.AsSpan(queue.Length).StartsWith("parked/");
+
+    /// <summary>Negative if the key does not end with a position.</summary>
+    public static long PositionOf(string parked) =>
+        long.TryParse(
+            parked.AsSpan(parked.LastIndexOf('/') + 1),
+            NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture,
+            out var position
+        )
+            ? position
+            : -1;
+
     public static HashRingBasedStreamQueueMapper MapperOf(string provider) =>
         new(new HashRingStreamQueueMapperOptions { TotalQueueCount = Queues }, provider);
 
@@ -38,6 +58,8 @@ internal sealed class StreamKeys(string root, string provider)
         || (Guid.TryParseExact(id.AsSpan(^GuidDigits..), "N", out var missed) && missed == subscription);
 
     public string RowsOf(QueueId queue) => $"{_prefix}{queue.GetNumericId()}/";
+
+    public string ImplicitOf(GrainType type) => Implicit + RowKey.Part(type.AsSpan());
 
     public string ClaimOf(QueueId queue) => $"{Claims}{queue.GetNumericId()}";
 

@@ -6,7 +6,7 @@ namespace GrainDb.Providers.Calls;
 /// <summary>What one subscription of one activation has handled of its last delivery.</summary>
 internal sealed class HandledEvents
 {
-    /// <summary>Far more than Orleans' longest pause between two attempts.</summary>
+    /// <summary>Far more than a courier's longest pause between two attempts.</summary>
     private static readonly TimeSpan RememberedFor = TimeSpan.FromMinutes(10);
 
     /// <summary>For the key of each row, how many of its events are handled.</summary>
@@ -41,7 +41,10 @@ internal sealed class HandledEvents
         var whole = 0;
         try
         {
+            batches[0].WasOpened = false;
             await context.Invoke();
+            if (context.Result is null && !batches[0].WasOpened && !DeliberateErrors.NeedsNoReceipt)
+                throw new NoHandlerException();
             whole = context.Result is null ? batches.Count : 0;
         }
         catch

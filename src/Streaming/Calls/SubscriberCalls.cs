@@ -4,8 +4,8 @@ using GrainDb.Providers.Batches;
 namespace GrainDb.Providers.Calls;
 
 /// <summary>
-/// Keeps a repeated delivery from running handlers that have finished. The agent repeats a call that took longer than
-/// <c>ResponseTimeout</c>, and Orleans recognizes that only for streams that can be rewound.
+/// Refuses a delivery that no handler takes, and keeps a repeated one from running handlers that have finished. A
+/// courier repeats a call that took longer than <c>ResponseTimeout</c>.
 /// </summary>
 internal sealed class SubscriberCalls : IIncomingGrainCallFilter
 {
@@ -13,7 +13,7 @@ internal sealed class SubscriberCalls : IIncomingGrainCallFilter
     private readonly ConditionalWeakTable<object, Subscriptions> _byTarget = [];
 
     public Task Invoke(IIncomingGrainCallContext context) =>
-        context is { InterfaceName: AgentCalls.Consumer, MethodName: "DeliverBatch" }
+        context is { InterfaceName: OrleansStreams.Consumer, MethodName: OrleansStreams.DeliverBatch }
         && EventBatch.PartsOf<EventBatch>(context.Request.GetArgument(2)) is { Count: > 0 } batches
             ? _byTarget
                 .GetOrCreateValue(context.Request.GetTarget()!)

@@ -1,11 +1,10 @@
-using System.Collections.Concurrent;
 using GrainDb.Providers.Batches;
-using GrainDb.Providers.Calls;
 using GrainDb.Providers.Registration;
+using GrainDb.Providers.Rows;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 
 namespace GrainDb.Providers.Queues;
@@ -17,13 +16,13 @@ namespace GrainDb.Providers.Queues;
 internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvider host)
     : IQueueAdapterFactory,
         IQueueAdapter,
-        IQueueAdapterCache
+        IDisposable
 {
     private readonly HashRingBasedStreamQueueMapper _mapper = StreamKeys.MapperOf(name);
-    private readonly AgentRestart _restart = new(name, host);
+    private readonly CancellationTokenSource _hostEnded = new();
 
-    /// <summary>An agent asks for a queue's cache and for its receiver, in two calls.</summary>
-    private readonly ConcurrentDictionary<QueueId, QueueReceiver> _halfTaken = [];
+    /// <summary>Null on a client.</summary>
+    private ProviderParts? _parts;
 
     public string Name => name;
 
@@ -37,30 +36,28 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
 
     public async Task<IQueueAdapter> CreateAdapter()
     {
-        host.GetService<AgentCalls>()?.AddProvider(name);
         if (rows is not null)
             await rows.Table.StartAsync(CancellationToken.None);
+        if (host.GetService<ILocalSiloDetails>() is null)
+            return this;
+
+        _parts = new(name, Rows, host);
+        if (host.GetOptionsByName<StreamPubSubOptions>(name).PubSubType != StreamPubSubType.ExplicitGrainBasedOnly)
+            await StoreClassesAsync(_parts);
         return this;
     }
 
-    public IQueueAdapterCache GetQueueAdapterCache() => this;
+    /// <summary>It stays empty.</summary>
+    public IQueueAdapterCache GetQueueAdapterCache() =>
+        new SimpleQueueAdapterCache(new(), name, NullLoggerFactory.Instance);
 
     public IStreamQueueMapper GetStreamQueueMapper() => _mapper;
 
     public Task<IStreamFailureHandler> GetDeliveryFailureHandler(QueueId queueId) =>
-        Task.FromResult(
-            host.GetKeyedService<IStreamFailureHandler>(name)
-                ?? host.GetService<IStreamFailureHandler>()
-                ?? new NoOpStreamDeliveryFailureHandler()
-        );
+        Task.FromResult(_parts!.FailureHandler);
 
-    public IQueueCache CreateQueueCache(QueueId queueId)
-    {
-        host.GetRequiredService<AgentCalls>().AddCallingAgent();
-        return ReceiverOf(queueId).Cache;
-    }
-
-    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => ReceiverOf(queueId);
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) =>
+        new QueueReceiver(_parts!, queueId, _hostEnded.Token);
 
     public async Task QueueMessageBatchAsync<T>(
         StreamId streamId,
@@ -86,22 +83,32 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
         }
     }
 
-    private QueueReceiver ReceiverOf(QueueId queue)
+    /// <summary>A silo that ends without stopping its agents must leave no loop behind.</summary>
+    public void Dispose()
     {
-        if (_halfTaken.TryRemove(queue, out var known))
-            return known;
+        if (!_hostEnded.IsCancellationRequested)
+            _hostEnded.Cancel();
+        _hostEnded.Dispose();
+    }
 
-        var log = new QueueLog(Rows.Keys.RowsOf(queue), host.GetRequiredService<ILogger<QueueReceiver>>());
-        var receiver = _halfTaken[queue] = new(
-            Rows,
-            queue,
-            host.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId,
-            Math.Max(1, host.GetOptionsByName<SimpleQueueCacheOptions>(name).CacheSize),
-            host.GetOptionsByName<GrainDbStreamOptions>(name).Times,
-            log
-        );
-        host.GetRequiredService<QueueMetrics>().Add(name, queue, receiver);
-        _restart.WatchAsync(receiver, log).Ignore();
-        return receiver;
+    /// <summary>The silo's own node answers only once the silo is active, so the start cannot wait for it.</summary>
+    private async Task StoreClassesAsync(ProviderParts parts)
+    {
+        const string What = "store implicit subscriptions";
+        var (isOwnNode, ended) = (Rows.Table.Database is IOwnNodeRows, _hostEnded.Token);
+        if (!isOwnNode)
+            await parts.Classes.StoreOwnAsync(ended);
+        Task.Run(StoreLaterAsync, ended).Ignore();
+
+        async Task StoreLaterAsync()
+        {
+            var work = new QueueWork(parts.LogOf(Rows.Keys.Implicit), parts.Times, ended);
+            var silo = host.GetRequiredService<ISiloStatusOracle>();
+            while (silo.CurrentStatus != SiloStatus.Active)
+                await Task.Delay(parts.Times.Sweep, ended);
+            if (isOwnNode)
+                await work.UntilDoneAsync(What, parts.Classes.StoreOwnAsync);
+            await work.UntilDoneAsync(What, parts.Classes.StoreOthersAsync);
+        }
     }
 }

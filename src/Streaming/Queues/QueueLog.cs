@@ -9,7 +9,7 @@ internal sealed partial class QueueLog(string queue, ILogger logger)
     private readonly Dictionary<string, long> _troubledAt = new(StringComparer.Ordinal);
 
     /// <summary>Work that fails is repeated every second, so each kind is logged only once a minute.</summary>
-    public void Trouble(string work, Exception exception)
+    public void Trouble(string work, Exception exception, StreamId? stream = null, string? row = null)
     {
         lock (_gate)
         {
@@ -19,22 +19,22 @@ internal sealed partial class QueueLog(string queue, ILogger logger)
             _troubledAt[work] = time.GetTimestamp();
         }
 
-        LogTrouble(queue, work, exception.Message);
+        var place = row is null ? "" : $" at the row '{row}'";
+        LogTrouble(queue, work, stream is null ? exception.Message : $"{stream} waits{place}. {exception.Message}");
     }
-
-    public void AgentStands() => LogAgentStands(queue);
 
     public void HeldBy(string cluster) => LogHeldBy(queue, cluster);
 
     [LoggerMessage(
         9711,
         LogLevel.Warning,
-        "The stream {Stream} has waited {Seconds} s for its subscriber {Subscriber} (subscription {Subscription}), and "
-            + "{Others} other deliveries of its queue wait too. The last attempt: {Reason}"
+        "The stream {Stream} has waited {Seconds} s at the row '{Row}' for its subscriber {Subscriber} (subscription "
+            + "{Subscription}), and {Others} other deliveries of its queue wait too. The last attempt: {Reason}"
     )]
     public partial void SubscriberStands(
         StreamId stream,
         long seconds,
+        string row,
         GrainId subscriber,
         Guid subscription,
         int others,
@@ -50,13 +50,6 @@ internal sealed partial class QueueLog(string queue, ILogger logger)
 
     [LoggerMessage(9710, LogLevel.Warning, "The queue {Queue} cannot {Work}, and tries again: {Reason}")]
     private partial void LogTrouble(string queue, string work, string reason);
-
-    [LoggerMessage(
-        9712,
-        LogLevel.Warning,
-        "Orleans has not read the queue {Queue} for a minute; can it read and write the subscriptions in PubSubStore?"
-    )]
-    private partial void LogAgentStands(string queue);
 
     [LoggerMessage(9714, LogLevel.Warning, "The queue {Queue} waits, because a silo of the cluster {Cluster} holds it")]
     private partial void LogHeldBy(string queue, string cluster);

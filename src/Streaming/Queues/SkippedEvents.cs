@@ -1,6 +1,6 @@
 using GrainDb.Providers.Batches;
-using GrainDb.Providers.Cache;
 using GrainDb.Providers.Rows;
+using GrainDb.Providers.Subscribers;
 
 namespace GrainDb.Providers.Queues;
 
@@ -15,28 +15,41 @@ internal sealed class SkippedEvents(StreamRows rows) : ISkippedEvents
     private readonly RowTable _table = rows.Table;
     private readonly StreamKeys _keys = rows.Keys;
 
-    public async Task AddAsync(string id, CachedRow row, Delivery delivery, CancellationToken cancellationToken)
+    /// <returns>The id of the entry.</returns>
+    public async Task<string> AddAsync(
+        LoadedRow row,
+        Subscriber subscriber,
+        string reason,
+        TimeSpan? timeToLive,
+        CancellationToken cancellationToken
+    )
     {
-        // Another receiver deletes a row only when this subscriber has it, or when it is listed.
-        if (await _table.GetAsync(row.Key, cancellationToken) is not { } stored)
-            return;
-
-        var reason = delivery.Reason;
+        var (id, stream) = (
+            StreamKeys.SkipId(row.Key, row.Token.SequenceNumber, subscriber.Id),
+            rows.StreamOf(row.Stored)
+        );
         var description = new Stored(
-            RowKey.Escape(row.Stream.Namespace.Span),
-            RowKey.Escape(row.Stream.Key.Span),
-            RowKey.Escape(delivery.Subscriber.Type.AsSpan()),
-            RowKey.Escape(delivery.Subscriber.Key.AsSpan()),
-            delivery.Subscription,
+            RowKey.Escape(stream.Namespace.Span),
+            RowKey.Escape(stream.Key.Span),
+            RowKey.Escape(subscriber.Grain.Type.AsSpan()),
+            RowKey.Escape(subscriber.Grain.Key.AsSpan()),
+            subscriber.Id,
             reason.Length > MaxReasonLength ? $"{reason[..MaxReasonLength]}…" : reason
         );
         await _table.CommitAsync(
             [
-                _table.Put(_keys.SkipOf(id), RowJson.Write(description)),
-                _table.Put(_keys.SkippedValueOf(id), stored.Value),
+                _table.Put(_keys.SkipOf(id), RowJson.Write(description)) with
+                {
+                    TimeToLive = timeToLive,
+                },
+                _table.Put(_keys.SkippedValueOf(id), row.Value) with
+                {
+                    TimeToLive = timeToLive,
+                },
             ],
             cancellationToken
         );
+        return id;
     }
 
     public IAsyncEnumerable<SkippedEvent> ListAsync(CancellationToken cancellationToken = default) =>

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -65,35 +64,15 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
 
     private static void AddAgents(ISiloBuilder silo, string name)
     {
-        var services = silo.Services;
-        if (!services.Any(service => service.ServiceType == typeof(AgentCalls)))
-        {
-            services.AddMetrics().AddSingleton<QueueMetrics>().AddSingleton<AgentCalls>();
-            services.AddSingleton<IIncomingGrainCallFilter, RendezvousCalls>();
-            services.Insert(
-                0,
-                ServiceDescriptor.Singleton<IOutgoingGrainCallFilter>(host => host.GetRequiredService<AgentCalls>())
-            );
-        }
+        silo.Services.AddMetrics().TryAddSingleton<QueueMetrics>();
+        silo.Services.TryAddSingleton<OrleansStreams>();
 
-        // Orleans would skip an event that it could not deliver for a minute.
+        // Orleans' default would skip an event that cannot be delivered for a minute.
         silo.AddPersistentStreams(name, Create, streams =>
             streams.ConfigurePullingAgent(agent =>
-                agent
-                    .Configure(each => each.MaxEventDeliveryTime = Timeout.InfiniteTimeSpan)
-                    .PostConfigure(StartAtLatest)
+                agent.Configure(each => each.MaxEventDeliveryTime = Timeout.InfiniteTimeSpan)
             )
         );
-    }
-
-    /// <summary>
-    /// Orleans 10.4 can start new subscribers at the oldest event in the cache, and faults them if the cache has no
-    /// method for that. The Orleans that this package is built on has neither the option nor the method.
-    /// </summary>
-    private static void StartAtLatest(StreamPullingAgentOptions options)
-    {
-        if (typeof(StreamPullingAgentOptions).GetProperty("InitialSubscriptionStartPosition") is { } position)
-            position.SetValue(options, Enum.Parse(position.PropertyType, "Latest"));
     }
 
     private static bool IsAdded(IServiceCollection services, string name) =>

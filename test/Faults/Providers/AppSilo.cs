@@ -19,11 +19,12 @@ internal sealed class AppSilo(string name, params string[] settings) : IAsyncDis
 
     public string Log => $"{_earlier}{_process?.Output}{_process?.Errors}";
 
-    public async Task StartAsync()
+    /// <param name="program">That of a release; null for today's.</param>
+    public async Task StartAsync(string? program = null)
     {
         await DisposeAsync();
         _process = GrainDbProcess.StartThrough(
-            [Path.Combine(AppContext.BaseDirectory, "GrainDb.OrleansApp")],
+            [program ?? Path.Combine(AppContext.BaseDirectory, "GrainDb.OrleansApp")],
             AppContext.BaseDirectory,
             new Dictionary<string, string>(),
             [$"Node={name}", $"SiloPort={_siloPort}", $"Urls={Url}", "Faults=true", .. settings]

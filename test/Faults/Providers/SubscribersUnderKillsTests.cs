@@ -11,7 +11,8 @@ namespace GrainDb.Faults.Providers;
 
 /// <summary>
 /// Three silos on a server. Subscribers join, leave, stay busy, outlast <c>ResponseTimeout</c> and throw, while silos
-/// are killed. One never takes an event. The seed decides all that, but not how the processes interleave.
+/// are killed. One never takes an event. Two silos lose answers of <c>PubSubStore</c>, and only one has the class of
+/// the implicit subscribers. The seed decides what subscribers do, but not how the processes interleave.
 /// </summary>
 public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyncDisposable
 {
@@ -30,13 +31,28 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
 
     [LongFact]
     public async Task Each_subscriber_gets_its_events_in_order_or_they_are_listed_as_skipped() =>
-        Assert.Empty(await RunAsync(FaultRun.Duration ?? TimeSpan.Zero, kills: true));
+        Assert.Empty(await RunAsync(random => KillAsync(random, FaultRun.Duration ?? TimeSpan.Zero)));
+
+    [LongFact]
+    public async Task A_rolling_upgrade_from_the_last_release_loses_nothing()
+    {
+        var release = Environment.GetEnvironmentVariable("GRAINDB_FAULTS_RELEASE_APP");
+        Assert.SkipWhen(
+            string.IsNullOrEmpty(release),
+            "only if GRAINDB_FAULTS_RELEASE_APP names a release's OrleansApp"
+        );
+        Assert.Empty(await RunAsync(_ => UpgradeAsync(), release));
+    }
 
 #if DEBUG
-    [LongFact]
-    public async Task A_cache_that_deletes_what_it_drops_is_noticed() =>
+    [LongTheory, InlineData("RemembersSubscribers"), InlineData("NeedsNoReceipt")]
+    public async Task A_deliberate_error_is_noticed(string error) =>
         Assert.Contains(
-            await RunAsync(TimeSpan.FromSeconds(25), kills: false, "DeliberateError=GrainDb.FinishesDroppedRows"),
+            await RunAsync(
+                _ => Task.Delay(TimeSpan.FromSeconds(20), Token),
+                release: null,
+                $"DeliberateError=GrainDb.{error}"
+            ),
             fault => fault.Contains("has lost", StringComparison.Ordinal)
         );
 #endif
@@ -56,15 +72,30 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
         _data.Dispose();
     }
 
-    private async Task<List<string>> RunAsync(TimeSpan duration, bool kills, params string[] settings)
+    private async Task<List<string>> RunAsync(
+        Func<Random, Task> disturb,
+        string? release = null,
+        params string[] settings
+    )
     {
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
         _database = GrainDbProcess.Start(_data.Path, "--data", _data["db"], "--nodes", "1", "--http", url);
         await _database.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, Token);
         foreach (var name in new[] { "a", "b", "c" })
         {
-            _silos.Add(new(name, ["Provider=graindb", $"Connection={url}", "Subscribers=true", .. settings]));
-            await _silos[^1].StartAsync();
+            _silos.Add(
+                new(
+                    name,
+                    [
+                        "Provider=graindb",
+                        $"Connection={url}",
+                        "Subscribers=true",
+                        $"LosesAnswers={release is null && name != "a"}",
+                        .. settings,
+                    ]
+                )
+            );
+            await _silos[^1].StartAsync(release);
             await _silos[^1].ReadyAsync();
         }
 
@@ -79,13 +110,15 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
             ComeAndGoAsync(new(random.Next()), enough.Token),
             DisturbAsync(),
         ]);
+        for (var stream = 0; stream < Streams && release is null; stream++)
+            _subscribers[$"{stream}"] = new(stream, After: 0, Leaves: false) { Path = "auditors" };
         return await CheckAsync();
 
         async Task DisturbAsync()
         {
             try
             {
-                await (kills ? KillAsync(new(random.Next()), duration) : Task.Delay(duration, Token));
+                await disturb(new(random.Next()));
             }
             finally
             {
@@ -147,7 +180,10 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(20));
         for (var turn = 0; await pace.WaitForNextTickAsync(Token) && (turn < Kinds || clock.Elapsed < duration); turn++)
         {
-            var (place, fault) = (random.Next(3), turn % Kinds);
+            var (place, fault) = (
+                turn % Kinds == 3 ? _silos.FindIndex(each => each.Name == Auditor.Home) : random.Next(3),
+                turn % Kinds
+            );
             var (silo, other) = (_silos[place], (place + 1) % 3);
             output.WriteLine($"{DateTime.Now:T}: fault {fault} of {silo.Name}, after {_committed.Count} events");
             Action[] faults = [silo.Process.Kill, silo.Process.Kill, silo.Process.Pause, silo.Process.Terminate];
@@ -156,6 +192,19 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
                 await UntilAsync(async () => (await GetAsync<string[]>(other, "silos")).Length < 3);
             if (fault == 2)
                 silo.Process.Resume(); // its agents run on until it learns of its death
+            await silo.Process.ExitAsync(Token);
+            await silo.StartAsync();
+            await silo.ReadyAsync();
+        }
+    }
+
+    private async Task UpgradeAsync()
+    {
+        foreach (var silo in _silos)
+        {
+            var enough = _committed.Count + 150;
+            await UntilAsync(() => Task.FromResult(_committed.Count >= enough));
+            silo.Process.Terminate();
             await silo.Process.ExitAsync(Token);
             await silo.StartAsync();
             await silo.ReadyAsync();
@@ -174,13 +223,14 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
             var last = committed[stream].Last();
             await UntilAsync(async () =>
             {
-                heard = await GetAsync<List<long>>(0, $"subscribers/{name}");
-                if (leaves || heard.Contains(last))
+                heard = await GetAsync<List<long>>(0, $"{_subscribers[name].Path}/{name}");
+                if (leaves || heard.Exists(each => each >= last))
                     return true;
                 skipped = await GetAsync<Dictionary<string, List<long>>>(0, "skipped");
-                return skipped.GetValueOrDefault(name, []).Contains(last);
+                await PublishOneAsync(stream); // the last one may be lost
+                return skipped.GetValueOrDefault(name, []).Exists(each => each >= last);
             });
-            heard = await GetAsync<List<long>>(0, $"subscribers/{name}");
+            heard = await GetAsync<List<long>>(0, $"{_subscribers[name].Path}/{name}");
             skipped = await GetAsync<Dictionary<string, List<long>>>(0, "skipped");
 
             // One that has left need not get what came after its last event.
@@ -247,5 +297,8 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
     /// <param name="Stream">Its stream.</param>
     /// <param name="After">Events with higher numbers were published after it had subscribed.</param>
     /// <param name="Leaves">It was told to unsubscribe.</param>
-    private sealed record Joined(int Stream, long After, bool Leaves);
+    private sealed record Joined(int Stream, long After, bool Leaves)
+    {
+        public string Path { get; init; } = "subscribers";
+    }
 }

@@ -63,7 +63,7 @@ public sealed class WriterKeyTests
         while (
             (await http.GetFromJsonAsync<JsonNode>($"{url}/v1/kv/orleans-streams", token))!["items"]!
                 .AsArray()
-                .Any(row => !$"{row!["key"]}".Contains("/claims/", StringComparison.Ordinal))
+                .Any(row => $"{row!["key"]}".Split('/')[2] is not ("claims" or "implicit"))
         )
             await timer.WaitForNextTickAsync(limit.Token);
         Assert.Contains("[7]", await http.GetStringAsync($"{silo.Url}/listeners/x", token), StringComparison.Ordinal);

@@ -18,6 +18,8 @@ public sealed class EventSilos(Hosts hosts) : IAsyncLifetime
 
     public Keyspace<Blob> Rows => _client.Keyspace("orleans-events");
 
+    public IServiceProvider this[Way way] => _silos[(int)way].Services;
+
     public static string KeyOf(ILedger ledger, string row) => $"books/ledger/{ledger.GetPrimaryKeyString()}/{row}";
 
     public ILedger NewLedger(Way way) => _silos[(int)way].Grains.GetGrain<ILedger>(NewName());

@@ -43,6 +43,12 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
         return real.GetAsync(keyspace, key, asOf, cancellationToken);
     }
 
+    public Task<IEnumerable<Row>> GetManyAsync(
+        string keyspace,
+        IReadOnlyList<string> keys,
+        CancellationToken cancellationToken
+    ) => real.GetManyAsync(keyspace, keys, cancellationToken);
+
     public IAsyncEnumerable<RowPage> ScanAsync(
         string keyspace,
         string start,

@@ -28,6 +28,8 @@ public sealed class SnapshotTests(EventSilos silos)
             Changed("append=", "append=0"),
             Changed("events=", "events=9"),
             Changed("version=0", "version=1"),
+            Changed("shape=", "shape=0"),
+            Changed("shape=", "none="),
             sound.Text,
         ];
         foreach (var snapshot in doubtful)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using GrainDb.Providers.Views;
+using System.Text.Json;
+using GrainDb.Providers.Storage;
 using Orleans.Storage;
 using Xunit;
 
@@ -50,11 +51,62 @@ public sealed class StateComparisonTests(Hosts hosts)
         Assert.NotNull(StateComparison.FindDifference(plain.WithComparers(StringComparer.OrdinalIgnoreCase), plain));
     }
 
-    private string? DifferenceOf<T>(T value)
+    [Fact]
+    public void Caches_and_marked_members_of_an_event_do_not_count_but_private_data_does()
+    {
+        var cached = new Cached { Text = "a", Ignored = 1 };
+        Assert.Equal(("A", "aa"), (cached.Upper, cached.Twice));
+        Assert.Null(DifferenceOf(cached, StoredAs.Event));
+        Assert.Equal("Cached.Ignored", DifferenceOf(cached, StoredAs.Copy));
+        cached.Hide(3);
+        Assert.Equal("Cached.Hidden", DifferenceOf(cached, StoredAs.Event));
+    }
+
+    [Fact]
+    public void An_event_may_come_back_in_other_objects()
+    {
+        List<int> shared = [1];
+        Assert.Null(DifferenceOf((shared, shared), StoredAs.Event));
+        Assert.NotNull(DifferenceOf((shared, shared), StoredAs.Copy));
+        Assert.Null(DifferenceOf(new Dictionary<string, int>(StringComparer.Ordinal) { ["a"] = 1 }, StoredAs.Event));
+        Assert.Null(StateComparison.FindDifference((IReadOnlyList<int>)[1], shared, StoredAs.Event));
+        Assert.NotNull(StateComparison.FindDifference((IReadOnlyList<int>)[2], shared, StoredAs.Event));
+        Assert.Null(
+            StateComparison.FindDifference(JsonElement.Parse("[ 1 ]"), JsonElement.Parse("[1]"), StoredAs.Event)
+        );
+    }
+
+    [Theory, InlineData(nameof(StoredAs.Event)), InlineData(nameof(StoredAs.Copy))]
+    public void A_lost_value_of_any_common_type_is_found(string kind)
+    {
+        object[] values =
+        [
+            1.5m,
+            Guid.NewGuid(),
+            DateTime.UnixEpoch,
+            DateTimeOffset.UnixEpoch,
+            TimeSpan.MaxValue,
+            Way.OwnNode,
+            DateOnly.MaxValue,
+            GrainId.Create("a", "b"),
+            KeyValuePair.Create(0, new Note()),
+        ];
+        Assert.All(values, value =>
+            Assert.NotNull(
+                StateComparison.FindDifference(
+                    value,
+                    Activator.CreateInstance(value.GetType()),
+                    Enum.Parse<StoredAs>(kind)
+                )
+            )
+        );
+    }
+
+    private string? DifferenceOf<T>(T value, StoredAs kind = StoredAs.Snapshot)
     {
         var serializer = hosts[Way.Network].GetRequiredService<IGrainStorageSerializer>();
         var state = new Box<T> { Value = value };
-        return StateComparison.FindDifference(state, serializer.Deserialize<Box<T>>(serializer.Serialize(state)));
+        return StateComparison.FindDifference(state, serializer.Deserialize<Box<T>>(serializer.Serialize(state)), kind);
     }
 }
 
@@ -63,4 +115,27 @@ public sealed class Box<T>
 {
     [Id(0)]
     public T? Value { get; set; }
+}
+
+[GenerateSerializer]
+public sealed class Cached
+{
+    private string? _upper;
+    private int _hidden;
+
+    [Id(0)]
+    public string Text { get; set; } = "";
+
+    [Id(1), Newtonsoft.Json.JsonIgnore]
+    public int Ignored { get; set; }
+
+    public string Upper => _upper ??= Text.ToUpperInvariant();
+
+    public string Twice => field ??= Text + Text;
+
+    public string Unsteady => $"{Text}{Guid.NewGuid()}";
+
+    public int Hidden => _hidden;
+
+    public void Hide(int value) => _hidden = value;
 }

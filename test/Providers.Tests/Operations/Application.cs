@@ -1,5 +1,6 @@
 using GrainDb.Providers.Tests.Events;
 using GrainDb.Providers.Tests.Streams;
+using Orleans.Configuration;
 using Orleans.Storage;
 using Xunit;
 
@@ -41,8 +42,15 @@ internal sealed class Application : IAsyncDisposable
                             .AddGrainDbEventStorageAsDefault(connection)
                             .AddGrainDbEventStorageAsDefault(options => options.SnapshotEvery = 2)
                             .AddTestStreams("events", connection)
+                            .ConfigureServices(services =>
+                                services.Configure<SimpleQueueCacheOptions>("events", cache => cache.CacheSize = 2)
+                            )
                             .AddGrainDbStreams("events", options =>
-                                options.Times = options.Times with { Rescan = TimeSpan.FromSeconds(3) }
+                                options.Times = options.Times with
+                                {
+                                    Rescan = TimeSpan.FromSeconds(3),
+                                    Parking = TimeSpan.Zero,
+                                }
                             ),
                     $"Orleans:ServiceId={Service}"
                 )
@@ -110,7 +118,7 @@ internal sealed class Application : IAsyncDisposable
     public Task DrainedAsync() =>
         ForAllAsync(async key =>
         {
-            await TestStreams.DrainedAsync(Services, "events", key);
+            await new TestStream(Services, key: key).DrainedAsync();
             await Heard.TakeAsync(SubscriberOf(key), Heard[SubscriberOf(key)].Reader.Count);
         });
 

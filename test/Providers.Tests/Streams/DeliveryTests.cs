@@ -8,7 +8,7 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
 
-/// <summary>Orleans' own agent on the provider's cache, with subscribers that are busy, slow or broken.</summary>
+/// <summary>Subscribers that are busy, slow or broken.</summary>
 public sealed class DeliveryTests(Hosts hosts)
 {
     private static readonly string[] MoreThanTheCache = TestStream.Numbers(3 * TestStreams.CacheSize);
@@ -35,22 +35,6 @@ public sealed class DeliveryTests(Hosts hosts)
 
         await stream.AssertHeardAsync(late, MoreThanTheCache);
         await stream.DrainedAsync();
-    }
-
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
-    public async Task The_agent_hears_of_a_subscriber_though_a_connection_to_it_failed(Way way)
-    {
-        var stream = new TestStream(hosts[way]);
-        var (first, late) = (await stream.SubscribeAsync(), NewName());
-        await stream.PublishAsync("before");
-        await stream.AssertHeardAsync(first, "before");
-        stream.Handlers.Calls[("AddSubscriber", late)] = _ => throw new SiloUnavailableException();
-
-        await stream.SubscribeAsync(name: late);
-        await stream.PublishAsync("after");
-
-        await stream.AssertHeardAsync(late, "after");
-        Assert.DoesNotContain(("AddSubscriber", late), stream.Handlers.Calls.Keys);
     }
 
     [Theory]

@@ -46,13 +46,17 @@ public sealed class QueueClaimTests(Hosts hosts)
         await blueBeside.ReleaseAsync(Token);
         Assert.True(await HoldsAsync(green));
 
+        var lost = await green.WaitAsync(Token);
+        await green.CheckAsync(Token);
+        Assert.False(lost.IsCancellationRequested);
         using var impatient = NewClaim(rows, "red", times: new() { ClaimLapse = TimeSpan.Zero });
         Assert.True(await HoldsAsync(impatient));
+        await green.CheckAsync(Token);
+        Assert.True(lost.IsCancellationRequested);
         Assert.False(await green.CommitAsync([rows.Table.Delete("any")], Token));
 
         await impatient.ReleaseAsync(Token);
-        Assert.False(await HoldsAsync(green));
-        Assert.True(green.LostToAnotherCluster.IsCompleted);
+        Assert.True(await HoldsAsync(green));
     }
 
     [LongFact]

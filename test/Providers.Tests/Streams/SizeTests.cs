@@ -1,3 +1,4 @@
+using GrainDb.Providers.Calls;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
@@ -21,6 +22,14 @@ public sealed class SizeTests(Hosts hosts)
         accepted.Add(await stream.SubscribeAsync(name: NewName() + new string('x', room - 20)));
         var refusal = await Assert.ThrowsAsync<GrainDbStorageException>(() => stream.SubscribeAsync());
         Assert.Contains("has 3 subscribers", refusal.Message, StringComparison.Ordinal);
+
+        // So does an agent of 0.4.0, or of another provider.
+        var (pubSub, id) = (
+            hosts[way].GetRequiredService<OrleansStreams>().Explicit,
+            new QualifiedStreamId("events", stream.Events.StreamId)
+        );
+        await pubSub.RegisterProducer(id, GrainId.Create("sys.client", NewName()), Token);
+        Assert.Equal("application/gzip", (await stream.SubscriptionsAsync()).Value.MediaType);
 
         await stream.PublishAsync("first");
         await other.PublishAsync("beside");

@@ -1,3 +1,4 @@
+using GrainDb.Providers.Batches;
 using GrainDb.Providers.Rows;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -7,13 +8,19 @@ using Xunit;
 namespace GrainDb.Providers.Tests.Streams;
 
 /// <summary>A new stream of a silo, with the subscribers that a test gives it.</summary>
-internal sealed class TestStream(IServiceProvider silo, string provider = "events", string? key = null)
+internal sealed class TestStream(
+    IServiceProvider silo,
+    string provider = "events",
+    string? key = null,
+    string space = "notes"
+)
 {
     public string Key { get; } = key ?? NewName();
 
     public Handlers Handlers { get; } = silo.GetRequiredService<Handlers>();
 
-    public IAsyncStream<object> Events => TestStreams.Of(silo, provider, Key);
+    public IAsyncStream<object> Events =>
+        silo.GetRequiredKeyedService<IStreamProvider>(provider).GetStream<object>(space, Key);
 
     public RowTable States =>
         new(
@@ -53,5 +60,36 @@ internal sealed class TestStream(IServiceProvider silo, string provider = "event
     public async Task<Row> SubscriptionsAsync() =>
         Assert.Single(await States.ListAsync($"{States.Root}pubsubrendezvous/{provider}%2Fnotes%2F{Key}/", Token));
 
-    public Task DrainedAsync() => TestStreams.DrainedAsync(silo, provider, Key);
+    /// <summary>The subscription is stored, and its call throws. Returns the subscriber's name.</summary>
+    public async Task<string> SubscribeWithoutAnswerAsync()
+    {
+        var name = NewName();
+        Handlers.Calls[("RegisterConsumer", name)] = async call =>
+        {
+            await call.Invoke();
+            throw new TimeoutException();
+        };
+        await Assert.ThrowsAsync<TimeoutException>(() => SubscribeAsync(name: name));
+        return name;
+    }
+
+    public ValueTask<List<SkippedEvent>> SkippedAsync() =>
+        silo.GetRequiredKeyedService<ISkippedEvents>(provider)
+            .ListAsync(Token)
+            .Where(each => each.Stream == Events.StreamId)
+            .ToListAsync(Token);
+
+    public async Task<List<Row>> RowsAsync()
+    {
+        var (rows, queue) = (
+            TestStreams.RowsOf(silo, provider),
+            StreamKeys.MapperOf(provider).GetQueueForStream(Events.StreamId)
+        );
+        return (await rows.Table.ListAsync(rows.Keys.RowsOf(queue), Token)).FindAll(row =>
+            rows.StreamOf(row) == Events.StreamId
+        );
+    }
+
+    /// <summary>Waits until the database has no row of the stream.</summary>
+    public Task DrainedAsync() => UntilAsync(async () => await RowsAsync() is []);
 }

@@ -3,6 +3,7 @@ using GrainDb.Providers.Queues;
 using Orleans.Configuration;
 using Orleans.Runtime.Providers;
 using Orleans.Streams;
+using Orleans.Streams.Filtering;
 
 namespace GrainDb.Providers.Tests.Streams;
 
@@ -21,6 +22,8 @@ internal static class TestStreams
         var times = new QueueTimes
         {
             Standstill = TimeSpan.FromMilliseconds(200),
+            Parking = Hanging.Limit,
+            Patience = Hanging.Limit,
             Retry = TimeSpan.FromMilliseconds(250),
         };
         silo.AddGrainDbStreams(name, options => (options.ConnectionString, options.Times) = (connection, times));
@@ -28,6 +31,7 @@ internal static class TestStreams
             .Configure(name, agent ?? (_ => { }))
             .AddKeyedSingleton<IMessageDeliveryBackoffProvider, ShortBackoff>(name)
             .AddKeyedSingleton<IStreamFailureHandler>(name, (host, _) => host.GetRequiredService<Handlers>())
+            .AddKeyedSingleton<IStreamFilter, AllBut>(name)
             .TryAddFilter();
         return silo;
     }
@@ -48,21 +52,15 @@ internal static class TestStreams
             .Select(_ => NewName())
             .First(other => QueueOf(provider, other) == QueueOf(provider, key));
 
-    /// <summary>Waits until the database has no row of a stream.</summary>
-    public static Task DrainedAsync(IServiceProvider host, string provider, string key)
-    {
-        var rows = RowsOf(host, provider);
-        return UntilAsync(async () =>
-        {
-            var stored = await rows.Table.ListAsync(rows.Keys.RowsOf(QueueOf(provider, key)), Token);
-            return !stored.Exists(row => rows.StreamOf(row).GetKeyAsString() == key);
-        });
-    }
-
     private static void TryAddFilter(this IServiceCollection services)
     {
         if (!services.Any(service => !service.IsKeyedService && service.ImplementationType == typeof(Interference)))
             services.AddSingleton<IOutgoingGrainCallFilter, Interference>();
+    }
+
+    private sealed class AllBut : IStreamFilter
+    {
+        public bool ShouldDeliver(StreamId streamId, object item, string? filterData) => !Equals(item, filterData);
     }
 
     private sealed class ShortBackoff : IMessageDeliveryBackoffProvider
@@ -79,7 +77,7 @@ internal static class TestStreams
                 : context.Invoke();
 
         private static string SubjectOf(IOutgoingGrainCallContext context) =>
-            context.MethodName == "AddSubscriber"
+            context.MethodName == "RegisterConsumer"
                 ? ((GrainId)context.Request.GetArgument(2)!).Key.ToString()
                 : context.TargetId.Key.ToString();
     }

@@ -271,7 +271,7 @@ write_rows_of_providers() {
     curl -sf -X POST "$app/counters/waiting/8?publish=true" || fail "the second count"
     end TERM app
     send 204 DELETE $heard
-    await answers /v1/kv/orleans-streams '.items | map(select(.key | contains("/claims/") | not)) | length == 1'
+    await answers /v1/kv/orleans-streams '.items | map(select(.key | test("/(claims|implicit)/") | not)) | length == 1'
     kept+=(/v1/kv/orleans-{state,reminders,members,streams})
 }
 

@@ -4,6 +4,7 @@ using GrainDb.OrleansApp;
 using GrainDb.Providers;
 using GrainDb.Server;
 using Orleans.Configuration;
+using Orleans.Storage;
 using Orleans.Streams;
 
 var builder = WebApplication.CreateSlimBuilder(args);
@@ -53,6 +54,10 @@ builder.UseOrleans(silo =>
     if (!settings.GetValue<bool>("Subscribers"))
         return;
 
+    if (settings["Node"] != Auditor.Home)
+        silo.Configure<GrainTypeOptions>(types => types.Classes.Remove(typeof(Auditor)));
+    if (settings.GetValue<bool>("LosesAnswers"))
+        silo.Services.AddKeyedSingleton<IGrainStorage, LossyStorage>(Subscriber.Streams);
     if (settings["DeliberateError"] is { } error)
         AppContext.SetSwitch(error, isEnabled: true);
     silo.AddGrainDbStreams(Subscriber.Streams, options => options.ConnectionString = connection)
@@ -90,6 +95,7 @@ app.MapPost("/subscribers/{id}/join", (string id, string stream, int seed, int b
 );
 app.MapPost("/subscribers/{id}/leave", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).LeaveAsync()));
 app.MapGet("/subscribers/{id}", (string id) => AnswerAsync(grains.GetGrain<ISubscriber>(id).ReadAsync()));
+app.MapGet("/auditors/{id}", (string id) => AnswerAsync(grains.GetGrain<IAuditor>(id).ReadAsync()));
 app.MapGet("/skipped", (CancellationToken aborted) => ListSkippedAsync(app.Services, aborted));
 app.MapPost("/accounts/{id}/{amount:long}", (string id, long amount, int times) =>
     AnswerAsync(grains.GetGrain<IAccount>(id).DepositAsync(amount, times))

@@ -54,7 +54,18 @@ public sealed class Subscriber([PersistentState("subscription")] IPersistentStat
     public async Task<bool> JoinAsync(string stream, int seed, TimeSpan busy)
     {
         await ChangeAsync(state => (state.Stream, state.Seed) = (stream, seed));
-        await Stream.SubscribeAsync(HandleAsync);
+        try
+        {
+            await Stream.SubscribeAsync(HandleAsync);
+        }
+        catch (OrleansException)
+        {
+            // It may be stored all the same. Then events reach this activation before it has a handler.
+            if (await Stream.GetAllSubscriptionHandles() is not [var handle])
+                throw;
+            this.RegisterGrainTimer(() => handle.ResumeAsync(HandleAsync), ResponseTimeout, Timeout.InfiniteTimeSpan);
+        }
+
         this.AsReference<ISubscriber>().StayBusyAsync(busy).Ignore();
         return true;
     }

@@ -1,13 +1,11 @@
 using System.Net.Http.Headers;
 using GrainDb.Client;
 
-namespace GrainDb.Providers.Journals;
+namespace GrainDb.Providers.Rows;
 
 /// <summary>What the provider notes about a value is in its media type, so that the bytes are the user's.</summary>
 internal static class MediaParameters
 {
-    public const string AppendId = "append";
-
     public static Blob With<T>(this Blob value, string name, T parameter) =>
         new(value.Bytes, FormattableString.Invariant($"{value.MediaType}; {name}={parameter}"));
 

@@ -1,0 +1,17 @@
+using Orleans.Providers.Streams.Common;
+
+namespace GrainDb.Providers.Batches;
+
+/// <summary>What a scan has found of the parked rows of one stream.</summary>
+/// <param name="Stream">The stream.</param>
+/// <param name="First">The position of the first row.</param>
+/// <param name="FirstVersion">The version at which that row was published.</param>
+internal sealed record ParkedRows(StreamId Stream, long First, long FirstVersion)
+{
+    public long Last { get; set; }
+
+    public int LargestBytes { get; set; }
+
+    /// <summary>The token after those of their events.</summary>
+    public EventSequenceTokenV2 NextToken { get; set; } = null!;
+}

@@ -1,0 +1,316 @@
+using System.Diagnostics;
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Calls;
+using GrainDb.Providers.Subscribers;
+using Orleans.Streams;
+
+namespace GrainDb.Providers.Queues;
+
+/// <summary>Brings a lane's rows to one subscriber, in their order. It ends when it has caught up.</summary>
+/// <remarks>
+/// What must hold: it passes a row only when a handler has returned, the filter has left the row out, the row is
+/// listed as skipped, or a new read no longer finds the subscription.
+/// </remarks>
+internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue, long start)
+{
+    private const int MaxRowsOfOneLoad = 512;
+    private const int MaxPauseSeconds = 30;
+    private const int MaxPauseSecondsForClass = 5;
+
+    private static readonly TimeSpan UnhandledStayFor = TimeSpan.FromDays(7);
+
+    /// <summary>The grain and the subscription of a class, once they are known.</summary>
+    private Subscriber? _found;
+
+    /// <summary>It grows while the subscriber keeps up. One that fails holds no values.</summary>
+    private int _rowsToLoad;
+    private int _attempts;
+    private long _passedAt = Stopwatch.GetTimestamp();
+    private long _askedAt = Stopwatch.GetTimestamp();
+    private Failure? _failure;
+
+    private enum Cause
+    {
+        /// <summary>No running silo has the subscriber's class.</summary>
+        NoClass,
+
+        /// <summary>This silo cannot read the events, or the stream's key fits no grain of the class.</summary>
+        NotSent,
+        NoHandler,
+        NoClient,
+        CallFailed,
+    }
+
+    /// <summary>The position of the first row that it has not settled.</summary>
+    public long Next { get; private set; } = start;
+
+    /// <summary>The subscriber is owed the rows before this position.</summary>
+    public required long End { get; set; }
+
+    public TimeSpan Waited => Stopwatch.GetElapsedTime(_passedAt);
+
+    private ProviderParts Provider => queue.Provider;
+
+    private Subscriber To => _found ?? subscriber;
+
+    private int RowsOfOneCall => Math.Clamp(Provider.Options.BatchContainerBatchSize, 1, MaxRowsOfOneLoad);
+
+    public async Task RunAsync()
+    {
+        _rowsToLoad = RowsOfOneCall;
+        while (Next < End)
+        {
+            await queue.Work.UntilDoneAsync(
+                "deliver an event",
+                async ending =>
+                {
+                    await StepAsync();
+                    if (_attempts > 0)
+                        await Task.Delay(Pause(), ending);
+                },
+                lane.Stream.StreamId
+            );
+        }
+
+        lane.Remove(subscriber);
+    }
+
+    public void Report(int others)
+    {
+        if (Next < End)
+            queue.Log.SubscriberStands(
+                lane.Stream,
+                (long)Waited.TotalSeconds,
+                lane.At(Next)?.Key ?? lane.ParkedKeyOf(Next),
+                To.Grain,
+                To.Id,
+                others,
+                _failure?.Reason ?? "no answer"
+            );
+    }
+
+    private TimeSpan Pause()
+    {
+        var most = _failure?.Cause == Cause.NoClass ? MaxPauseSecondsForClass : MaxPauseSeconds;
+        return Provider.Backoff?.Next(_attempts - 1)
+            ?? TimeSpan.FromSeconds(Math.Min(most, Math.Pow(2, _attempts - 1)));
+    }
+
+    private async Task StepAsync()
+    {
+        if (subscriber.IsClass && !Provider.Classes.IsRunning(subscriber.Grain.Type))
+        {
+            Fail(Cause.NoClass, $"No silo has its class. {HowToRetire()}");
+            await HasLeftAsync();
+            return;
+        }
+
+        // A subscription that somebody else has ended keeps its handler, and would take a long backlog.
+        if (_attempts == 0 && Stopwatch.GetElapsedTime(_askedAt) > Provider.Times.Retry && await HasLeftAsync())
+            return;
+
+        // After a failure an operator may have deleted the row.
+        var rows = await lane.LoadAsync(Next, (int)Math.Min(_rowsToLoad, End - Next), mayUseCache: _attempts == 0);
+        foreach (var some in rows.Chunk(RowsOfOneCall))
+        {
+            List<LoadedRow> owed = [.. some.OfType<LoadedRow>()];
+            if (owed.Count == 0 || await TryDeliverAsync(owed))
+                await UnlistAsync(owed);
+            else
+            {
+                _rowsToLoad = _failure!.Cause == Cause.NotSent ? 1 : some.Length;
+                if (await HasLeftAsync() || !await TrySkipAsync(owed, _failure))
+                    return;
+            }
+
+            Pass(Next + some.Length);
+        }
+
+        _rowsToLoad = Math.Clamp(2 * _rowsToLoad, RowsOfOneCall, MaxRowsOfOneLoad);
+    }
+
+    private void Pass(long next)
+    {
+        (Next, _attempts, _passedAt) = (next, 0, Stopwatch.GetTimestamp());
+
+        // Else each event would wait anew for a subscription that nobody resumes.
+        if (_failure?.Cause != Cause.NoHandler)
+            _failure = null;
+        queue.Sweeper.Add(lane);
+    }
+
+    private void Fail(Cause cause, string reason)
+    {
+        _failure = new(cause, reason, _failure?.Cause == cause ? _failure.Since : Stopwatch.GetTimestamp());
+        _attempts++;
+    }
+
+    private async Task<bool> HasLeftAsync()
+    {
+        _askedAt = Stopwatch.GetTimestamp();
+        var end = End; // the read says nothing about rows that arrive during it
+        if (await queue.Subscribers.HasAsync(lane.Stream, subscriber))
+            return false;
+        Pass(end);
+        return true;
+    }
+
+    /// <summary>Also removes the rows that are not for this subscriber from the list.</summary>
+    private async Task<bool> TryDeliverAsync(List<LoadedRow> rows)
+    {
+        queue.Ending.ThrowIfCancellationRequested();
+        var isSent = false;
+        try
+        {
+            if (subscriber.IsClass && (_found is null || _attempts > 0))
+                _found = await FindGrainAsync();
+            var batches = rows.Where(row => StreamKeys.IsFor(row.Key, To.Id))
+                .Select(row => new EventBatch(row.Key, Provider.Rows.Decode(row.Stored), row.Token))
+                .Where(IsWanted)
+                .ToList();
+            if (batches.Count < rows.Count)
+                rows.RemoveAll(row => !batches.Exists(batch => batch.Key == row.Key));
+            if (batches.Count == 0)
+                return true;
+
+            isSent = true;
+            await Provider.Orleans.DeliverAsync(
+                To.Grain,
+                To.Id,
+                lane.Stream,
+                batches is [var only] ? only : new BatchContainerBatch([.. batches])
+            );
+            Provider.Metrics.CountSent(Provider.Name, batches.Count);
+            _failure = null;
+            return true;
+        }
+        catch (Exception exception) when (!queue.Ending.IsCancellationRequested)
+        {
+            if (!isSent)
+                queue.Log.Trouble(
+                    exception is InvalidDataException ? "load an event" : "find a subscriber's grain",
+                    exception,
+                    lane.Stream.StreamId,
+                    rows[0].Stored.Key
+                );
+            Fail(isSent ? CauseOf(exception) : Cause.NotSent, $"{exception.GetType().Name}: {exception.Message}");
+            return false;
+        }
+    }
+
+    /// <summary>A grain's handler can also fail because it has called a client that has gone.</summary>
+    private Cause CauseOf(Exception exception) =>
+        exception switch
+        {
+            NoHandlerException => Cause.NoHandler,
+            ClientNotAvailableException when To.Grain.IsClient() => Cause.NoClient,
+            _ => Cause.CallFailed,
+        };
+
+    private async Task<Subscriber> FindGrainAsync() =>
+        (await Provider.Orleans.Implicit.GetAllSubscriptions(lane.Stream)).Find(each =>
+            each.GrainId.Type == subscriber.Grain.Type
+        )
+            is { } found
+            ? new(found.SubscriptionId, found.GrainId)
+            : throw new OrleansException($"The running class does not subscribe to this stream. {HowToRetire()}");
+
+    private string HowToRetire() =>
+        $"If it is retired, delete the row '{Provider.Rows.Keys.ImplicitOf(subscriber.Grain.Type)}'.";
+
+    /// <summary>As in Orleans, a filter that throws leaves nothing out.</summary>
+    private bool IsWanted(EventBatch batch)
+    {
+        try
+        {
+            return Provider.Filter is not { } filter
+                || To.IsFilterLost
+                || batch.Stored.Events.Exists(each => filter.ShouldDeliver(lane.Stream, each, To.Filter!));
+        }
+        catch (Exception exception)
+        {
+            queue.Log.Trouble("filter an event", exception);
+            return true;
+        }
+    }
+
+    /// <summary>A skipped event leaves its list only when its subscriber has taken the repetition.</summary>
+    private async Task UnlistAsync(List<LoadedRow> delivered)
+    {
+        foreach (var row in delivered)
+        {
+            if (StreamKeys.RepeatedBy(row.Key) is { } id)
+                await Provider.Skipped.DeleteAsync(id, queue.Ending);
+        }
+    }
+
+    private async Task<bool> TrySkipAsync(List<LoadedRow> rows, Failure failure)
+    {
+        var (lasted, limit) = (Stopwatch.GetElapsedTime(failure.Since), Provider.Options.MaxEventDeliveryTime);
+        var (isLate, isAway) = (limit > TimeSpan.Zero && lasted >= limit, lasted >= Provider.Times.Patience);
+        if (failure.Cause is Cause.NoHandler or Cause.NoClient && !isAway && !subscriber.IsClass)
+            await queue.Subscribers.Explicit.RevealAsync(lane.Stream, subscriber);
+        if (
+            !(
+                failure.Cause switch
+                {
+                    Cause.CallFailed => isLate,
+                    Cause.NoHandler => isLate || isAway,
+                    Cause.NoClient => isAway,
+                    _ => false,
+                }
+            )
+        )
+            return false;
+
+        foreach (var row in rows)
+        {
+            // Some programs subscribe anew at each activation and never resume, and would fill the list.
+            var expires = failure.Cause == Cause.NoHandler && StreamKeys.RepeatedBy(row.Key) is null;
+            var id = await Provider.Skipped.AddAsync(
+                row,
+                To,
+                failure.Reason,
+                expires ? UnhandledStayFor : null,
+                queue.Ending
+            );
+            queue.Log.Skipped(To.Grain, lane.Stream, id, failure.Reason);
+        }
+
+        return !await EndsSubscriptionAsync(failure, rows[0].Token) || !await HasLeftAsync();
+    }
+
+    /// <summary>Tells the subscriber and the failure handler of skipped rows, as Orleans does.</summary>
+    private async Task<bool> EndsSubscriptionAsync(Failure failure, StreamSequenceToken token)
+    {
+        var (id, handler) = (GuidId.GetGuidId(To.Id), Provider.FailureHandler);
+        if (failure.Cause == Cause.NoClient)
+        {
+            await Provider.Orleans.Explicit.UnregisterConsumer(id, lane.Stream);
+            return true;
+        }
+
+        var message = $"An event of the stream {lane.Stream} was skipped. {failure.Reason}";
+        if (failure.Cause == Cause.CallFailed)
+            await TellAsync(() =>
+                Provider.Orleans.TellErrorAsync(To.Grain, To.Id, new StreamEventDeliveryFailureException(message))
+            );
+        await TellAsync(() => handler.OnDeliveryFailure(id, Provider.Name, lane.Stream, token));
+        if (failure.Cause != Cause.CallFailed || !handler.ShouldFaultSubsriptionOnError || subscriber.IsClass)
+            return false;
+
+        await TellAsync(() =>
+            Provider.Orleans.TellErrorAsync(To.Grain, To.Id, new FaultedSubscriptionException(message))
+        );
+        return await Provider.Orleans.Explicit.FaultSubscription(lane.Stream, id);
+    }
+
+    /// <summary>The list has the event, so a notice may fail.</summary>
+    private static async Task TellAsync(Func<Task> notice) =>
+        await Task.Run(notice, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    /// <param name="Cause">Why the last attempt failed.</param>
+    /// <param name="Reason">The same, for a person.</param>
+    /// <param name="Since">The timestamp since which all attempts have failed for that cause.</param>
+    private sealed record Failure(Cause Cause, string Reason, long Since);
+}

@@ -1,0 +1,168 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Rows;
+using GrainDb.Providers.Subscribers;
+using Orleans.Providers.Streams.Common;
+
+namespace GrainDb.Providers.Queues;
+
+/// <summary>A queue while this silo has its claim. It hands each row to the lane of its stream.</summary>
+/// <remarks>It runs with its lanes, couriers and sweeper on one scheduler, one task at a time.</remarks>
+internal sealed class HeldQueue
+{
+    private const int MaxCachedBytes = 16 << 20;
+    private const int LoadsAtOnce = 16;
+    private const int ReportedAtOnce = 5;
+
+    /// <summary>Orleans takes the streams <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
+    private readonly ConcurrentDictionary<(StreamId Stream, int NamespaceBytes), Lane> _lanes = [];
+    private readonly Queue<QueuedRow> _cached = [];
+    private readonly ReadLimit _loads = new(LoadsAtOnce);
+    private readonly QueueReader _reader;
+    private long _cachedBytes;
+    private long _reportedAt;
+    private bool _hasScanned;
+
+    /// <summary>Above all tokens of the lanes that have ended, so that a stream's next lane repeats none.</summary>
+    private EventSequenceTokenV2 _firstToken = new(0, 0);
+
+    public HeldQueue(ProviderParts provider, string prefix, QueueClaim claim, QueueLog log, CancellationToken ending)
+    {
+        (Provider, Prefix, Claim, Log, Ending) = (provider, prefix, claim, log, ending);
+        Work = new(log, provider.Times, ending);
+        Subscribers = new(provider.Name, provider.Classes, provider.Host, ending);
+        _reader = new(provider.Rows, prefix, provider.Times, log) { OnParked = TakeParkedAsync };
+        Sweeper = new(this, _reader);
+    }
+
+    public ProviderParts Provider { get; }
+
+    public string Prefix { get; }
+
+    public QueueClaim Claim { get; }
+
+    public QueueLog Log { get; }
+
+    public QueueWork Work { get; }
+
+    public StreamSubscribers Subscribers { get; }
+
+    public QueueSweeper Sweeper { get; }
+
+    public CancellationToken Ending { get; }
+
+    public IEnumerable<Lane> Lanes => _lanes.Select(each => each.Value);
+
+    public Task RunAsync() =>
+        Task.WhenAll(
+            Work.RepeatAsync("be read", _reader.ReadAsync, TimeSpan.Zero),
+            Work.RepeatAsync("hand out its rows", DispatchAsync, TimeSpan.Zero),
+            Work.RepeatAsync("delete delivered events", Sweeper.SweepAsync, Provider.Times.Sweep),
+            Work.RepeatAsync("report", _ => ReportAsync(), Provider.Times.Standstill / 4)
+        );
+
+    /// <summary>How many rows wait, and since when the oldest does. Any thread may ask.</summary>
+    public (long Rows, DateTimeOffset? Oldest) Measure()
+    {
+        var parked = Lanes.Where(lane => lane.ParkedEnd > lane.Start).ToList();
+        var oldest = parked.Select(lane => (long?)lane.ParkedVersion).Append(_reader.OldestVersion).Min();
+        return (
+            _reader.Count + parked.Sum(lane => lane.ParkedEnd - lane.Start),
+            oldest is { } version ? RowVersion.ToTime(version) : null
+        );
+    }
+
+    public Task<Dictionary<string, Row>> LoadAsync(List<string> keys) =>
+        _loads.RunAsync(() => Provider.Rows.Table.GetManyAsync(keys, Ending), Ending);
+
+    public void Remove(Lane lane)
+    {
+        _lanes.TryRemove(KeyOf(lane.Stream), out _);
+        if (lane.NextToken.CompareTo(_firstToken) > 0)
+            _firstToken = lane.NextToken;
+    }
+
+    private static (StreamId, int) KeyOf(StreamId stream) => (stream, stream.Namespace.Length);
+
+    private Lane LaneOf(StreamId stream) =>
+        _lanes.GetOrAdd(
+            KeyOf(stream),
+            static (key, queue) => new(new(queue.Provider.Name, key.Stream), queue, queue._firstToken),
+            this
+        );
+
+    /// <summary>The pause lets the next rows share their reads of subscribers.</summary>
+    private async Task DispatchAsync(CancellationToken ending)
+    {
+        await _reader.Found.WaitToReadAsync(ending);
+        var count = 0;
+        for (; _reader.Found.TryRead(out var row); count++)
+        {
+            LaneOf(row.Stream).Add(row);
+            Cache(row);
+        }
+
+        Provider.Metrics.CountRead(Provider.Name, count);
+        if (count < QueueReader.RowsReadAhead)
+            await Task.Delay(Provider.Options.GetQueueMsgsTimerPeriod, ending);
+    }
+
+    /// <summary>The oldest values go first, so a subscriber that stands still takes no room from others.</summary>
+    private void Cache(QueuedRow row)
+    {
+        if (row.Cached is null)
+            return;
+        _cached.Enqueue(row);
+        _cachedBytes += row.Bytes;
+        while (_cached.Count > Provider.CacheSize || _cachedBytes > MaxCachedBytes)
+        {
+            var oldest = _cached.Dequeue();
+            (oldest.Cached, _cachedBytes) = (null, _cachedBytes - oldest.Bytes);
+        }
+    }
+
+    /// <summary>If a failover or a restore has brought back deleted rows, the queue begins anew.</summary>
+    private async Task TakeParkedAsync(List<ParkedRows> found)
+    {
+        foreach (var parked in found)
+        {
+            if (!_hasScanned)
+                LaneOf(parked.Stream).BeginWith(parked);
+            else if (
+                await HasReturnedAsync(parked.Stream, parked.First)
+                || await HasReturnedAsync(parked.Stream, parked.Last)
+            )
+                await Claim.DropAsync(Ending);
+        }
+
+        _hasScanned = true;
+    }
+
+    private async Task<bool> HasReturnedAsync(StreamId stream, long position)
+    {
+        return !IsKnown()
+            && await Provider.Rows.Table.GetAsync(StreamKeys.ParkedOf(Prefix, stream, position), Ending) is not null
+            && !IsKnown();
+
+        bool IsKnown() =>
+            _lanes.TryGetValue(KeyOf(stream), out var lane) && position >= lane.Start && position < lane.ParkingEnd;
+    }
+
+    private Task ReportAsync()
+    {
+        if (Stopwatch.GetElapsedTime(_reportedAt) < Provider.Times.Standstill)
+            return Task.CompletedTask;
+        var waiting = Lanes
+            .SelectMany(lane => lane.Couriers)
+            .Where(each => each.Waited >= Provider.Times.Standstill)
+            .ToList();
+        foreach (var courier in waiting.OrderByDescending(each => each.Waited).Take(ReportedAtOnce))
+        {
+            courier.Report(others: waiting.Count - 1);
+            _reportedAt = Stopwatch.GetTimestamp();
+        }
+
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,47 @@
+using GrainDb.Providers.Batches;
+using GrainDb.Providers.Calls;
+using GrainDb.Providers.Subscribers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+using Orleans.Runtime.Providers;
+using Orleans.Streams;
+using Orleans.Streams.Filtering;
+
+namespace GrainDb.Providers.Queues;
+
+/// <summary>The settings and services that all queues of one provider share on a silo.</summary>
+internal sealed class ProviderParts(string name, StreamRows rows, IServiceProvider host)
+{
+    public string Name { get; } = name;
+
+    public StreamRows Rows { get; } = rows;
+
+    public IServiceProvider Host { get; } = host;
+
+    public OrleansStreams Orleans { get; } = host.GetRequiredService<OrleansStreams>();
+
+    public QueueMetrics Metrics { get; } = host.GetRequiredService<QueueMetrics>();
+
+    public ImplicitSubscribers Classes { get; } = new(rows, host);
+
+    public SkippedEvents Skipped { get; } = new(rows);
+
+    public QueueTimes Times { get; } = host.GetOptionsByName<GrainDbStreamOptions>(name).Times;
+
+    public StreamPullingAgentOptions Options { get; } = host.GetOptionsByName<StreamPullingAgentOptions>(name);
+
+    public int CacheSize { get; } = Math.Max(1, host.GetOptionsByName<SimpleQueueCacheOptions>(name).CacheSize);
+
+    public IStreamFilter? Filter { get; } = host.GetKeyedService<IStreamFilter>(name);
+
+    public IMessageDeliveryBackoffProvider? Backoff { get; } =
+        host.GetKeyedService<IMessageDeliveryBackoffProvider>(name);
+
+    public IStreamFailureHandler FailureHandler { get; } =
+        host.GetKeyedService<IStreamFailureHandler>(name)
+        ?? host.GetService<IStreamFailureHandler>()
+        ?? new NoOpStreamDeliveryFailureHandler();
+
+    public QueueLog LogOf(string prefix) => new(prefix, Host.GetRequiredService<ILogger<QueueReceiver>>());
+}

@@ -1,0 +1,140 @@
+using GrainDb.Client;
+using GrainDb.Providers.Batches;
+using Orleans.Streams;
+using Xunit;
+
+namespace GrainDb.Providers.Tests.Streams;
+
+/// <summary>A row goes only when each stored subscriber has settled it.</summary>
+public sealed class ReceiptTests(Hosts hosts)
+{
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_subscription_whose_answer_was_lost_gets_its_events_when_it_is_resumed(Way way)
+    {
+        var stream = new TestStream(hosts[way]);
+        var first = await stream.SubscribeAsync();
+        await stream.PublishAsync("before");
+        await stream.AssertHeardAsync(first, "before");
+        var late = await stream.SubscribeWithoutAnswerAsync();
+
+        await stream.PublishAsync(TestStream.Numbers(5));
+        await hosts[way].GetRequiredService<Logged>().AwaitAsync(9711, late, "has not resumed");
+        await stream.Grain(late).DeactivateAsync();
+
+        await stream.AssertHeardAsync(late, TestStream.Numbers(5));
+        await stream.DrainedAsync();
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Events_that_no_handler_takes_are_listed_for_seven_days(Way way)
+    {
+        var stream = new TestStream(hosts[way], "skipping");
+        await stream.SubscribeWithoutAnswerAsync();
+
+        await stream.PublishAsync(TestStream.Numbers(5));
+        await stream.DrainedAsync();
+
+        var (listed, keys) = (await stream.SkippedAsync(), TestStreams.RowsOf(hosts[way], "skipping").Keys);
+        Assert.Equal(5, listed.Count);
+        using var client = new GrainDbClient(hosts.Connection);
+        foreach (var key in new[] { keys.SkipOf(listed[0].Id), keys.SkippedValueOf(listed[0].Id) })
+            Assert.Equal(
+                7,
+                ((await client.Keyspace("orleans-streams").GetAsync(key, Token))!.ExpiresAt - listed[0].Time)!
+                    .Value
+                    .TotalDays,
+                1
+            );
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task A_key_that_fits_no_grain_stops_only_its_stream_and_the_log_names_its_row(Way way)
+    {
+        var (rows, id) = (TestStreams.RowsOf(hosts[way], "events"), Guid.NewGuid());
+        var odd = StreamId.Create("devices", $"{id}");
+        var row = await rows.EncodeAsync(odd, ["odd"], null);
+        await rows.Table.CommitAsync([row], Token);
+        await hosts[way].GetRequiredService<Logged>().AwaitAsync(9711, $"{odd}", row.Key);
+
+        var queues = StreamKeys.MapperOf("events");
+        var other = Enumerable
+            .Range(0, int.MaxValue)
+            .Select(_ => new TestStream(hosts[way], space: "devices"))
+            .First(each => queues.GetQueueForStream(each.Events.StreamId) == queues.GetQueueForStream(odd));
+        await other.PublishAsync("beside");
+        await other.AssertHeardAsync(other.Key, "beside");
+
+        Assert.NotNull(await rows.Table.GetAsync(row.Key, Token));
+        Assert.Empty(
+            await other.States.ListAsync($"{other.States.Root}pubsubrendezvous/events%2Fdevices%2F{other.Key}/", Token)
+        );
+        await rows.Table.DeleteAsync([row.Key], Token);
+    }
+
+    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Events_wait_for_a_stored_class_until_its_row_is_deleted(Way way)
+    {
+        var (rows, name) = (TestStreams.RowsOf(hosts[way], "events"), NewName());
+        var (stream, key) = (new TestStream(hosts[way], space: name), rows.Keys.ImplicitOf(GrainType.Create(name)));
+        await rows.Table.CommitAsync(
+            [rows.Table.Put(key, $$"""{"type":"{{name}}","patterns":["namespace:{{name}}"]}""")],
+            Token
+        );
+
+        await stream.PublishAsync("waits");
+        await hosts[way].GetRequiredService<Logged>().AwaitAsync(9711, stream.Key, key);
+        Assert.Single(await stream.RowsAsync());
+
+        await rows.Table.DeleteAsync([key], Token);
+        await stream.DrainedAsync();
+    }
+
+    [Fact]
+    public async Task Streams_that_Orleans_takes_for_equal_keep_their_subscribers()
+    {
+        var (stream, rows) = (new TestStream(hosts[Way.OwnNode]), TestStreams.RowsOf(hosts[Way.OwnNode], "events"));
+        var name = await stream.SubscribeAsync();
+        var twin = await rows.EncodeAsync(StreamId.Create("note", $"s{stream.Key}"), ["other"], null);
+        var own = await rows.EncodeAsync(stream.Events.StreamId, ["own"], null);
+
+        await rows.Table.CommitAsync([twin, own with { Key = $"{twin.Key}0" }], Token);
+        await stream.PublishAsync("last");
+
+        await stream.AssertHeardAsync(name, "own", "last");
+    }
+
+    [Fact]
+    public async Task A_filter_leaves_rows_out_and_tokens_grow_within_a_commit()
+    {
+        var (stream, rows) = (new TestStream(hosts[Way.OwnNode]), TestStreams.RowsOf(hosts[Way.OwnNode], "events"));
+        var tokens = new List<(string, int)>();
+        await stream.Events.SubscribeAsync(
+            new Observer(token => tokens.Add(($"{token.SequenceNumber:x16}", token.EventIndex))),
+            token: null,
+            filterData: "unwanted"
+        );
+
+        await stream.PublishAsync("unwanted");
+        var version = await rows.Table.CommitAsync(
+            [
+                await rows.EncodeAsync(stream.Events.StreamId, ["a", "b"], null),
+                await rows.EncodeAsync(stream.Events.StreamId, ["c"], null),
+            ],
+            Token
+        );
+        await stream.DrainedAsync();
+
+        Assert.Equal(Enumerable.Range(tokens[0].Item2, 3).Select(index => (version!, index)), tokens);
+    }
+
+    private sealed class Observer(Action<StreamSequenceToken> take) : IAsyncObserver<object>
+    {
+        public Task OnNextAsync(object item, StreamSequenceToken? token = null)
+        {
+            take(token!);
+            return Task.CompletedTask;
+        }
+
+        public Task OnErrorAsync(Exception ex) => Task.CompletedTask;
+    }
+}
