@@ -3,7 +3,7 @@ namespace GrainDb.Providers.Storage;
 /// <summary>Why a value is read back. That decides what counts as a loss.</summary>
 internal enum StoredAs
 {
-    /// <summary>Every field counts but a <c>[NonSerialized]</c> one, since a doubtful snapshot costs only time.</summary>
+    /// <summary>Every field counts but a <c>[NonSerialized]</c> one: a doubtful snapshot costs only time.</summary>
     Snapshot,
 
     /// <summary>Private caches do not count, nor do members that are marked as not stored and have no id.</summary>

@@ -15,7 +15,7 @@ internal sealed class HeldQueue
     private const int LoadsAtOnce = 16;
     private const int ReportedAtOnce = 5;
 
-    /// <summary>Orleans takes the streams <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
+    /// <summary>Orleans takes <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
     private readonly ConcurrentDictionary<(StreamId Stream, int NamespaceBytes), Lane> _lanes = [];
     private readonly Queue<QueuedRow> _cached = [];
     private readonly ReadLimit _loads = new(LoadsAtOnce);

@@ -123,8 +123,15 @@ public sealed class AbsenceTests(Hosts hosts)
             silo => silo.Configure<SiloMessagingOptions>(options => options.ClientDropTimeout = TimeSpan.FromSeconds(1))
         );
         TestStream stream;
+        Rows.Row subscribed;
         await using (var client = await StartClientAsync())
+        {
             stream = new(silo.Services, key: (await SubscribeAsync(client)).Key);
+            subscribed = await stream.SubscriptionsAsync();
+        }
+
+        // A client that stops in order unsubscribes. One that is killed leaves this row.
+        Assert.NotNull(await stream.States.CommitAsync([stream.States.Put(subscribed.Key, subscribed.Value, Rows.RowVersion.Absent)], Token));
         await stream.SubscribeWithoutAnswerAsync();
 
         foreach (var number in TestStream.Numbers(2))
