@@ -140,11 +140,7 @@ public sealed class LostAnswerTests(Hosts hosts) : IDisposable
         var silo = hosts[Way.Network];
         var states = new StateFormat(table, silo.GetRequiredService<IGrainStorageSerializer>());
         return new(
-            new GrainDbGrainStorage(
-                states,
-                new(states, old: null, checksCopies: true, silo),
-                silo
-            ),
+            new GrainDbGrainStorage(states, new(states, old: null, checksCopies: true, silo), silo),
             GrainId.Create("slot", "a")
         );
     }

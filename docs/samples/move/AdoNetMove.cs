@@ -70,6 +70,32 @@ public sealed class AdoNetMove(IServiceProvider silo, NpgsqlDataSource postgres,
         return [.. left];
     }
 
+    /// <summary>The keys of the states and logs in GrainDb for which the old table has no row.</summary>
+    public async Task<List<string>> NotCopiedBackAsync(params Type[] journaledClasses)
+    {
+        var (old, classes) = ((await OldRowsAsync(state: null)).ToHashSet(), journaledClasses.ToDictionary(TypeOf));
+        List<string> missing = [];
+        foreach (
+            var keyspace in (await db.ListKeyspacesAsync())
+                .Select(each => each.Name)
+                .Where(name => name is "orleans-state" or "orleans-events")
+        )
+        {
+            await foreach (var (grain, name, key) in NewRowsAsync(keyspace))
+            {
+                var state = keyspace == "orleans-state" ? name : classes.GetValueOrDefault(grain.Type)?.FullName ?? "";
+                if (
+                    !old.Contains(OldRow.Of(grain, state))
+                    && await db.Keyspace(keyspace).GetAsync(key)
+                        is { Value.MediaType: not "application/vnd.graindb.cleared" }
+                )
+                    missing.Add(key);
+            }
+        }
+
+        return missing;
+    }
+
     public async Task CopyBackAsync<TGrainClass, TState>(string state, string storage = "Default")
         where TGrainClass : IAddressable
     {

@@ -15,20 +15,20 @@ internal sealed class OldLog<TView, TEvent>(
     where TView : class, new()
     where TEvent : class
 {
-    /// <summary>If two storages have a log, one is a copy that may have grown since.</summary>
+    /// <summary>What a storage of GrainDb has wins, also an empty log, because the grain has moved there.</summary>
     /// <exception cref="InvalidDataException">The grain has a state, and no events.</exception>
     public async Task<List<TEvent>> ReadAsync()
     {
-        List<TEvent> longest = [];
-        foreach (var storage in storages)
+        foreach (var storage in storages.OrderBy(each => each is not GrainDbGrainStorage))
         {
-            if (await ReadAsync(storage) is { } log && log.Count > longest.Count)
-                longest = log;
+            if (await ReadAsync(storage) is not { } log)
+                continue;
+            if (log.Count > 0)
+                copies.Add(grain, className);
+            return log;
         }
 
-        if (longest.Count > 0)
-            copies.Add(grain, className);
-        return longest;
+        return [];
     }
 
     /// <summary>Some serializers refuse to read a state as a log, and others give an empty log.</summary>
@@ -39,14 +39,16 @@ internal sealed class OldLog<TView, TEvent>(
         {
             stored = await StateMigration.PeekAsync<LogStateWithMetaData<TEvent>>(storage, grain, className);
         }
-        catch (Exception exception) when (exception is not GrainDbStorageException)
+        catch (Exception exception) when (IsOfSerializer(exception))
         {
-            throw NoLog($"cannot be read as a log ({exception.Message})", exception);
+            if (await HasStateAsync(storage))
+                throw NoLog(exception);
+            throw;
         }
 
         // Only the version tells a cleared log from a state.
         if (stored is { Log: null or [] } && await HasStateAsync(storage))
-            throw NoLog("is a state without events", cause: null);
+            throw NoLog(cause: null);
         return stored?.Log;
     }
 
@@ -57,21 +59,22 @@ internal sealed class OldLog<TView, TEvent>(
             return await StateMigration.PeekAsync<GrainStateWithMetaData<TView>>(storage, grain, className)
                 is { GlobalVersion: > 0 };
         }
-        catch (Exception exception)
-            when (exception.GetBaseException()
-                    is Newtonsoft.Json.JsonException
-                        or Orleans.Serialization.SerializerException
-                        or InvalidCastException
-            )
+        catch (Exception exception) when (IsOfSerializer(exception))
         {
             return false;
         }
     }
 
-    private InvalidDataException NoLog(string problem, Exception? cause) =>
+    private static bool IsOfSerializer(Exception exception) =>
+        exception.GetBaseException()
+            is Newtonsoft.Json.JsonException
+                or Orleans.Serialization.SerializerException
+                or InvalidCastException;
+
+    private InvalidDataException NoLog(Exception? cause) =>
         new(
-            $"It does not begin empty, because '{className}' in its grain storage {problem}. If StateStorage has "
-                + "written that, give the class a [LogConsistencyProvider] of that kind.",
+            $"It does not begin empty, because StateStorage has stored its state '{className}', which has no events. "
+                + "Give the class a [LogConsistencyProvider] of that kind.",
             cause
         );
 }

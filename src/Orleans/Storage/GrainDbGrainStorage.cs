@@ -51,6 +51,12 @@ internal sealed partial class GrainDbGrainStorage(
         try
         {
             var row = await migration.ReadAsync<T>(grainId, stateName, cancellationToken);
+
+            // A stream's subscriptions are read whenever a subscriber is activated, and decoding costs most of that.
+            // Orleans writes each change of them at once, and ends the activation if that fails.
+            if (grainState.RecordExists && row?.Version == grainState.ETag && Subscriptions.Are(grainState.State))
+                return;
+
             var exists = StateFormat.IsState(row?.Value);
             grainState.State = exists ? states.Decode<T>(row!.Value) ?? NewState<T>() : NewState<T>();
             (grainState.ETag, grainState.RecordExists) = (row?.Version, exists);

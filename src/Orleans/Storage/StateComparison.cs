@@ -98,10 +98,12 @@ internal static class StateComparison
             yield return pair.With(one, other);
     }
 
+#pragma warning disable MA0024 // It looks for the default comparer, which acts as the ordinal one.
     private static object? ComparerOf(PropertyInfo property, object collection) =>
         property.GetValue(collection) is var comparer && ReferenceEquals(comparer, EqualityComparer<string>.Default)
             ? StringComparer.Ordinal
             : comparer;
+#pragma warning restore MA0024
 
     private static IEnumerable<Pair> Members(Pair pair, StoredMembers members)
     {

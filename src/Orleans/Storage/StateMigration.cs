@@ -30,7 +30,7 @@ internal sealed class StateMigration(StateFormat states, IGrainStorage? old, boo
         if (storage is GrainDbGrainStorage { Format: var format, Migration: var migration })
         {
             if (await format.Table.GetAsync(format.KeyOf(grain, stateName), CancellationToken.None) is { } row)
-                return StateFormat.IsState(row.Value) ? format.Decode<T>(row.Value) : null;
+                return StateFormat.IsState(row.Value) ? format.Decode<T>(row.Value) : new();
             return await PeekAsync<T>(migration.Old, grain, stateName);
         }
 

@@ -28,6 +28,10 @@ internal sealed record EventBatch(
     [field: NonSerialized]
     public bool WasOpened { get; set; }
 
+    /// <summary>Asked before each event. After false, no further one is given out.</summary>
+    [field: NonSerialized]
+    public Func<int, bool>? MayGive { get; set; }
+
     /// <summary>The batches of a call. With <c>BatchContainerBatchSize</c>, Orleans sends several at once.</summary>
     public static List<T> PartsOf<T>(object? argument) =>
         argument switch
@@ -44,6 +48,8 @@ internal sealed record EventBatch(
         {
             if (item is not T && (item is not null || default(T) is not null))
                 continue;
+            if (MayGive?.Invoke(index) == false)
+                break;
             InHandler = index;
             yield return new(
                 (T)item!,

@@ -12,6 +12,6 @@ internal sealed record ParkedRows(StreamId Stream, long First, long FirstVersion
 
     public int LargestBytes { get; set; }
 
-    /// <summary>The token after those of their events.</summary>
+    /// <summary>A token after those of their events.</summary>
     public EventSequenceTokenV2 NextToken { get; set; } = null!;
 }

@@ -32,6 +32,36 @@ internal sealed class HandledEvents
         await (_call = CallAsync(context, batches, _counts));
     }
 
+    /// <summary>
+    /// Returns false if <c>ResumeAsync</c> has replaced the handle meanwhile. The old one would drop the other events.
+    /// </summary>
+    private static async Task<bool> InvokeAsync(IIncomingGrainCallContext context, List<EventBatch> batches)
+    {
+        var (consumer, subscription) = (context.Request.GetTarget()!, context.Request.GetArgument(0)!);
+        (EventBatch Batch, int Index)? rest = null;
+        object? first = null;
+        foreach (var batch in batches)
+            batch.MayGive = index =>
+            {
+                var handle = OrleansStreams.HandleOf(consumer, subscription);
+                if (!ReferenceEquals(first ??= handle, handle))
+                    rest ??= (batch, index);
+                return rest is null;
+            };
+
+        batches[0].WasOpened = false;
+        await context.Invoke();
+        if (context.Result is null && !batches[0].WasOpened && !DeliberateErrors.NeedsNoReceipt)
+            throw new NoHandlerException();
+        if (rest is not var (unfinished, handled))
+            return true;
+
+        foreach (var batch in batches.TakeWhile(each => !ReferenceEquals(each, unfinished)))
+            batch.Handled = batch.Stored.Events.Count;
+        unfinished.Handled = handled;
+        return false;
+    }
+
     private async Task CallAsync(
         IIncomingGrainCallContext context,
         List<EventBatch> batches,
@@ -41,10 +71,7 @@ internal sealed class HandledEvents
         var whole = 0;
         try
         {
-            batches[0].WasOpened = false;
-            await context.Invoke();
-            if (context.Result is null && !batches[0].WasOpened && !DeliberateErrors.NeedsNoReceipt)
-                throw new NoHandlerException();
+            while (!await InvokeAsync(context, batches)) { }
             whole = context.Result is null ? batches.Count : 0;
         }
         catch

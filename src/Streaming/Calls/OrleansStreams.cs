@@ -1,5 +1,9 @@
+using System.Collections;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Core;
+using Orleans.Providers;
+using Orleans.Storage;
 using Orleans.Streams;
 
 namespace GrainDb.Providers.Calls;
@@ -10,6 +14,9 @@ internal sealed class OrleansStreams
     public const string Consumer = "Orleans.Streams.IStreamConsumerExtension";
     public const string DeliverBatch = "DeliverBatch";
 
+    private static readonly FieldInfo? Handles = FieldOf("StreamConsumerExtension", "allStreamObservers");
+    private static readonly FieldInfo? RendezvousState = FieldOf("PubSubRendezvousGrain", "_storage");
+
     private readonly IGrainFactory _grains;
     private readonly Type _consumer = Find(Consumer);
     private readonly Func<object, object?[], Task> _deliver;
@@ -19,6 +26,8 @@ internal sealed class OrleansStreams
 
     public OrleansStreams(IServiceProvider host)
     {
+        if (Handles is null || RendezvousState is null)
+            throw Missing("allStreamObservers or _storage");
         _grains = host.GetRequiredService<IGrainFactory>();
         var deliver = Find(_consumer, DeliverBatch, typeof(GuidId), typeof(QualifiedStreamId), typeof(IBatchContainer));
         _deliver = CallOf(deliver);
@@ -44,23 +53,39 @@ internal sealed class OrleansStreams
     /// <summary>Answers from the classes of the running silos, without a call.</summary>
     public IStreamPubSub Implicit { get; }
 
+    /// <summary>Orleans chooses the storage of a provider's subscriptions in this way.</summary>
+    public static IGrainStorage StorageOf(string provider, IServiceProvider host) =>
+        host.GetKeyedService<IGrainStorage>(provider)
+        ?? host.GetRequiredKeyedService<IGrainStorage>(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
+
+    /// <summary>That storage loses states with a silo, and then only their grains still have them.</summary>
+    public static bool IsInMemory(IGrainStorage storage) =>
+        storage.GetType().FullName == "Orleans.Storage.MemoryGrainStorage";
+
+    public static IStorage StateOf(object rendezvous) => (IStorage)RendezvousState!.GetValue(rendezvous)!;
+
+    /// <summary>The handle that takes a subscription's events now; null for none.</summary>
+    public static object? HandleOf(object consumer, object subscription) =>
+        (Handles?.GetValue(consumer) as IDictionary)?[subscription];
+
     public IEnumerable<PubSubSubscriptionState> SubscriptionsIn(object? state) =>
         state is null ? [] : (IEnumerable<PubSubSubscriptionState>)_subscriptions.GetValue(state)!;
 
     /// <summary>
     /// A handle that was stored under a rewindable provider answers with a token, and wants the batch again with it.
-    /// If it then gives the same token, it has had the batch.
+    /// If it then gives the same token, it has had the first row, and has not looked at the others.
     /// </summary>
-    public async Task DeliverAsync(GrainId to, Guid subscription, QualifiedStreamId stream, IBatchContainer batch)
+    public async Task DeliverAsync(GrainId to, Guid subscription, QualifiedStreamId stream, List<IBatchContainer> rows)
     {
-        batch.ImportRequestContext();
-        for (object? sent = null; ; )
+        for (object? sent = null; rows.Count > 0; )
         {
+            var batch = rows is [var only] ? only : new BatchContainerBatch(rows);
+            batch.ImportRequestContext();
             var call = _deliver(ConsumerOf(to), [GuidId.GetGuidId(subscription), stream, batch, sent]);
             await call;
-            if (_answer.GetValue(call) is not { } token || token.Equals(sent))
+            if (_answer.GetValue(call) is not { } token)
                 return;
-            sent = token;
+            (rows, sent) = (token.Equals(sent) ? rows[1..] : rows, token);
         }
     }
 
@@ -77,6 +102,11 @@ internal sealed class OrleansStreams
             return (Task)invoker.Invoke(target, arguments.AsSpan())!;
         };
     }
+
+    private static FieldInfo? FieldOf(string type, string name) =>
+        typeof(IStreamPubSub)
+            .Assembly.GetType($"Orleans.Streams.{type}")
+            ?.GetField(name, BindingFlags.Instance | BindingFlags.NonPublic);
 
     private static Type Find(string name) => typeof(IStreamPubSub).Assembly.GetType(name) ?? throw Missing(name);
 

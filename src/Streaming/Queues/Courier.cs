@@ -14,6 +14,7 @@ namespace GrainDb.Providers.Queues;
 internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue, long start)
 {
     private const int MaxRowsOfOneLoad = 512;
+    private const int BytesOfOneLoad = 4 << 20;
     private const int MaxPauseSeconds = 30;
     private const int MaxPauseSecondsForClass = 5;
 
@@ -109,8 +110,28 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
         if (_attempts == 0 && Stopwatch.GetElapsedTime(_askedAt) > Provider.Times.Retry && await HasLeftAsync())
             return;
 
-        // After a failure an operator may have deleted the row.
-        var rows = await lane.LoadAsync(Next, (int)Math.Min(_rowsToLoad, End - Next), mayUseCache: _attempts == 0);
+        // When many catch up at once, each loads only the rows of one call.
+        var room = Math.Max(RowsOfOneCall, (HeldQueue.MaxLoadedBytes - queue.LoadedBytes) / lane.LargestBytes);
+        var count = Math.Clamp(
+            BytesOfOneLoad / lane.LargestBytes,
+            1,
+            Math.Min(Math.Min(_rowsToLoad, room), End - Next)
+        );
+        var bytes = count * lane.LargestBytes;
+        queue.LoadedBytes += bytes;
+        try
+        {
+            // After a failure an operator may have deleted the row.
+            await SettleAsync(await lane.LoadAsync(Next, (int)count, mayUseCache: _attempts == 0));
+        }
+        finally
+        {
+            queue.LoadedBytes -= bytes;
+        }
+    }
+
+    private async Task SettleAsync(LoadedRow?[] rows)
+    {
         foreach (var some in rows.Chunk(RowsOfOneCall))
         {
             List<LoadedRow> owed = [.. some.OfType<LoadedRow>()];
@@ -174,12 +195,7 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
                 return true;
 
             isSent = true;
-            await Provider.Orleans.DeliverAsync(
-                To.Grain,
-                To.Id,
-                lane.Stream,
-                batches is [var only] ? only : new BatchContainerBatch([.. batches])
-            );
+            await Provider.Orleans.DeliverAsync(To.Grain, To.Id, lane.Stream, [.. batches]);
             Provider.Metrics.CountSent(Provider.Name, batches.Count);
             _failure = null;
             return true;
@@ -248,19 +264,14 @@ internal sealed class Courier(Subscriber subscriber, Lane lane, HeldQueue queue,
     {
         var (lasted, limit) = (Stopwatch.GetElapsedTime(failure.Since), Provider.Options.MaxEventDeliveryTime);
         var (isLate, isAway) = (limit > TimeSpan.Zero && lasted >= limit, lasted >= Provider.Times.Patience);
-        if (failure.Cause is Cause.NoHandler or Cause.NoClient && !isAway && !subscriber.IsClass)
-            await queue.Subscribers.Explicit.RevealAsync(lane.Stream, subscriber);
-        if (
-            !(
-                failure.Cause switch
-                {
-                    Cause.CallFailed => isLate,
-                    Cause.NoHandler => isLate || isAway,
-                    Cause.NoClient => isAway,
-                    _ => false,
-                }
-            )
-        )
+        var givesUp = failure.Cause switch
+        {
+            Cause.CallFailed => isLate,
+            Cause.NoHandler => isLate || isAway,
+            Cause.NoClient => isAway,
+            _ => false,
+        };
+        if (!givesUp)
             return false;
 
         foreach (var row in rows)

@@ -11,8 +11,11 @@ namespace GrainDb.Providers.Queues;
 /// <remarks>It runs with its lanes, couriers and sweeper on one scheduler, one task at a time.</remarks>
 internal sealed class HeldQueue
 {
+    public const int MaxLoadedBytes = 16 << 20;
+
     private const int MaxCachedBytes = 16 << 20;
     private const int LoadsAtOnce = 16;
+    private const int ManyStreams = 32;
     private const int ReportedAtOnce = 5;
 
     /// <summary>Orleans takes <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
@@ -51,6 +54,9 @@ internal sealed class HeldQueue
     public QueueSweeper Sweeper { get; }
 
     public CancellationToken Ending { get; }
+
+    /// <summary>The values that its couriers hold.</summary>
+    public long LoadedBytes { get; set; }
 
     public IEnumerable<Lane> Lanes => _lanes.Select(each => each.Value);
 
@@ -92,7 +98,9 @@ internal sealed class HeldQueue
             this
         );
 
-    /// <summary>The pause lets the next rows share their reads of subscribers.</summary>
+    /// <summary>
+    /// The pause lets the next rows share their reads of subscribers. It ends at the same moment for all queues.
+    /// </summary>
     private async Task DispatchAsync(CancellationToken ending)
     {
         await _reader.Found.WaitToReadAsync(ending);
@@ -104,8 +112,10 @@ internal sealed class HeldQueue
         }
 
         Provider.Metrics.CountRead(Provider.Name, count);
+        var periods = Math.Min(count, _lanes.Count) < ManyStreams ? 1 : 2;
+        var round = Math.Max(1, periods * (long)Provider.Options.GetQueueMsgsTimerPeriod.TotalMilliseconds);
         if (count < QueueReader.RowsReadAhead)
-            await Task.Delay(Provider.Options.GetQueueMsgsTimerPeriod, ending);
+            await Task.Delay(TimeSpan.FromMilliseconds(round - (Environment.TickCount64 % round)), ending);
     }
 
     /// <summary>The oldest values go first, so a subscriber that stands still takes no room from others.</summary>

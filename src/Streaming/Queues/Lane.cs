@@ -13,11 +13,8 @@ namespace GrainDb.Providers.Queues;
 /// </remarks>
 internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSequenceTokenV2 firstToken)
 {
-    private const int BytesOfOneLoad = 4 << 20;
-
     private readonly List<QueuedRow> _rows = [];
     private readonly Dictionary<Subscriber, Courier> _couriers = [];
-    private int _largestBytes = 1;
 
     /// <summary>The rows before this position have their couriers.</summary>
     private long _addressed;
@@ -35,6 +32,8 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
     /// <summary>The version at which the oldest parked row was published, as of its last read.</summary>
     public long ParkedVersion { get; private set; }
 
+    public int LargestBytes { get; private set; } = 1;
+
     public long End => ParkedEnd + _rows.Count;
 
     public long Settled => _couriers.Count == 0 ? _addressed : _couriers.Values.Min(courier => courier.Next);
@@ -50,7 +49,7 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
     {
         Start = _addressed = parked.First;
         ParkedEnd = ParkingEnd = parked.Last + 1;
-        (ParkedVersion, NextToken, _largestBytes) = (parked.FirstVersion, parked.NextToken, parked.LargestBytes);
+        (ParkedVersion, NextToken, LargestBytes) = (parked.FirstVersion, parked.NextToken, parked.LargestBytes);
         AddressAsync().Ignore();
     }
 
@@ -62,7 +61,7 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
     {
         row.Token = row.Version > NextToken.SequenceNumber ? new(row.Version, 0) : NextToken;
         NextToken = new(row.Token.SequenceNumber, row.Token.EventIndex + Math.Max(1, row.Events));
-        (row.ArrivedAt, _largestBytes) = (Stopwatch.GetTimestamp(), Math.Max(_largestBytes, row.Bytes));
+        (row.ArrivedAt, LargestBytes) = (Stopwatch.GetTimestamp(), Math.Max(LargestBytes, row.Bytes));
         _rows.Add(row);
         if (_addressed == End - 1)
             AddressAsync().Ignore();
@@ -73,10 +72,10 @@ internal sealed class Lane(QualifiedStreamId stream, HeldQueue queue, EventSeque
 
     public string ParkedKeyOf(long position) => StreamKeys.ParkedOf(queue.Prefix, stream, position);
 
-    /// <summary>Reads so many rows, or fewer if they are large. One that somebody has deleted is null.</summary>
+    /// <summary>A row that somebody has deleted is null.</summary>
     public async Task<LoadedRow?[]> LoadAsync(long from, int count, bool mayUseCache)
     {
-        var loaded = new LoadedRow?[Math.Clamp(BytesOfOneLoad / _largestBytes, 1, count)];
+        var loaded = new LoadedRow?[count];
         var known = loaded.Select((_, index) => At(from + index)).ToArray();
         for (var index = 0; mayUseCache && index < loaded.Length; index++)
             loaded[index] = known[index]?.Cached is { } cached ? Unparked(index, cached) : null;

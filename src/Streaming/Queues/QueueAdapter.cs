@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Registration;
 using GrainDb.Providers.Rows;
@@ -94,10 +95,9 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
     /// <summary>The silo's own node answers only once the silo is active, so the start cannot wait for it.</summary>
     private async Task StoreClassesAsync(ProviderParts parts)
     {
-        const string What = "store implicit subscriptions";
-        var (isOwnNode, ended) = (Rows.Table.Database is IOwnNodeRows, _hostEnded.Token);
-        if (!isOwnNode)
-            await parts.Classes.StoreOwnAsync(ended);
+        var ended = _hostEnded.Token;
+        if (Rows.Table.Database is not IOwnNodeRows)
+            await parts.Classes.StoreAsync(ended);
         Task.Run(StoreLaterAsync, ended).Ignore();
 
         async Task StoreLaterAsync()
@@ -105,10 +105,16 @@ internal sealed class QueueAdapter(string name, StreamRows? rows, IServiceProvid
             var work = new QueueWork(parts.LogOf(Rows.Keys.Implicit), parts.Times, ended);
             var silo = host.GetRequiredService<ISiloStatusOracle>();
             while (silo.CurrentStatus != SiloStatus.Active)
-                await Task.Delay(parts.Times.Sweep, ended);
-            if (isOwnNode)
-                await work.UntilDoneAsync(What, parts.Classes.StoreOwnAsync);
-            await work.UntilDoneAsync(What, parts.Classes.StoreOthersAsync);
+                await Task.Delay(parts.Options.GetQueueMsgsTimerPeriod, ended);
+
+            // Again for each silo that joins, and for a row that an operator has deleted.
+            while (true)
+            {
+                var (version, since) = (parts.Classes.Version, Stopwatch.GetTimestamp());
+                await work.UntilDoneAsync("store implicit subscriptions", parts.Classes.StoreAsync);
+                while (version == parts.Classes.Version && Stopwatch.GetElapsedTime(since) < parts.Times.Rescan)
+                    await Task.Delay(parts.Times.Retry, ended);
+            }
         }
     }
 }

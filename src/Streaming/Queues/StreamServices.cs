@@ -66,6 +66,7 @@ internal sealed class StreamServices : IProviderBuilder<ISiloBuilder>, IProvider
     {
         silo.Services.AddMetrics().TryAddSingleton<QueueMetrics>();
         silo.Services.TryAddSingleton<OrleansStreams>();
+        silo.Services.AddSingleton<IIncomingGrainCallFilter>(host => new RendezvousCalls(name, host));
 
         // Orleans' default would skip an event that cannot be delivered for a minute.
         silo.AddPersistentStreams(name, Create, streams =>

@@ -2,8 +2,6 @@ using GrainDb.Providers.Calls;
 using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Core.Internal;
-using Orleans.Providers;
 using Orleans.Storage;
 
 namespace GrainDb.Providers.Subscribers;
@@ -23,12 +21,6 @@ internal abstract class ExplicitSubscribers
             )!;
 
     public abstract Task<Subscriber[]> ReadAsync(QualifiedStreamId stream);
-
-    /// <summary>
-    /// A second activation of the grain with the subscriptions can store one that the first does not know. Nobody can
-    /// then resume or end it. If so, this deactivates that grain, and then the subscriber.
-    /// </summary>
-    public abstract Task RevealAsync(QualifiedStreamId stream, Subscriber subscriber);
 }
 
 /// <typeparam name="TState">Orleans' internal class of the state.</typeparam>
@@ -36,12 +28,11 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
     where TState : new()
 {
     private const string StateName = "PubSubRendezvousGrain";
-    private const int StreamsOfOneRead = 128;
+    private const int StreamsOfOneRead = 256;
     private const int SingleReadsAtOnce = 8;
     private const int MaxDecodedSubscribers = 16_384;
 
     private readonly OrleansStreams _orleans;
-    private readonly IGrainFactory _grains;
     private readonly IGrainStorage _storage;
     private readonly CancellationToken _stopping;
     private readonly SharedRead<Dictionary<string, Row>?> _rows;
@@ -53,12 +44,8 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
 
     public ExplicitSubscribers(string provider, IServiceProvider host, CancellationToken stopping)
     {
-        (_orleans, _grains) = (host.GetRequiredService<OrleansStreams>(), host.GetRequiredService<IGrainFactory>());
+        (_orleans, _storage) = (host.GetRequiredService<OrleansStreams>(), OrleansStreams.StorageOf(provider, host));
         (_stopping, _rows) = (stopping, new(StreamsOfOneRead, TryReadRowsAsync));
-
-        // Orleans chooses the grain's storage in this way.
-        _storage = host.GetKeyedService<IGrainStorage>(provider)
-            ?? host.GetRequiredKeyedService<IGrainStorage>(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);
     }
 
     public override async Task<Subscriber[]> ReadAsync(QualifiedStreamId stream)
@@ -76,19 +63,6 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
         }
 
         return await _singleReads.RunAsync(() => ReadAloneAsync(stream), _stopping);
-    }
-
-    public override async Task RevealAsync(QualifiedStreamId stream, Subscriber subscriber)
-    {
-        // In this order, a subscription that has just ended is not taken for a hidden one.
-        var known = await _orleans.Explicit.GetAllSubscriptions(stream, subscriber.Grain);
-        if (
-            known.Exists(each => each.SubscriptionId == subscriber.Id)
-            || !(await ReadAsync(stream)).Contains(subscriber)
-        )
-            return;
-        foreach (var grain in new[] { GrainOf(stream), subscriber.Grain }.Where(each => !each.IsClient()))
-            await _grains.GetGrain(grain).AsReference<IGrainManagementExtension>().DeactivateOnIdle();
     }
 
     private static GrainId GrainOf(QualifiedStreamId stream) => GrainId.Create("pubsubrendezvous", stream.ToString());
@@ -111,10 +85,9 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
         var state = new GrainState<TState>(new());
         await _storage.ReadStateAsync(StateName, GrainOf(stream), state);
         var stored = SubscribersIn(state.State);
-        if (_storage.GetType().FullName != "Orleans.Storage.MemoryGrainStorage")
+        if (!OrleansStreams.IsInMemory(_storage))
             return stored;
 
-        // That storage loses states with a silo, and then only the grain still has them.
         var known = await _orleans.Explicit.GetAllSubscriptions(stream);
         return
         [

@@ -17,45 +17,41 @@ internal sealed class ImplicitSubscribers(StreamRows rows, IServiceProvider host
     private readonly IClusterManifestProvider _cluster = host.GetRequiredService<IClusterManifestProvider>();
     private readonly ConditionalWeakTable<GrainManifest, Stored[]> _ofSilo = [];
     private readonly ConcurrentDictionary<string, IStreamNamespacePredicate?> _predicates = new(StringComparer.Ordinal);
+    private SharedRead<Func<StreamId, IEnumerable<Subscriber>>>? _reads;
 
     private IEnumerable<Stored> Running =>
-        _cluster.Current.AllGrainManifests.SelectMany(silo =>
-            _ofSilo.GetValue(silo, static silo => [.. ClassesOf(silo).Where(each => each.Patterns.Length > 0)])
-        );
+        _cluster
+            .Current.AllGrainManifests.Append(_cluster.LocalGrainManifest)
+            .SelectMany(silo =>
+                _ofSilo.GetValue(silo, static silo => [.. ClassesOf(silo).Where(each => each.Patterns.Length > 0)])
+            );
 
     public bool IsRunning(GrainType type) =>
         _cluster.Current.AllGrainManifests.Any(silo => silo.Grains.ContainsKey(type));
 
-    /// <summary>The silo that starts last decides a class's patterns, so that a new release can change them.</summary>
-    public async Task StoreOwnAsync(CancellationToken cancellationToken)
-    {
-        var stored = (await ListAsync(cancellationToken)).ToLookup(each => each.Type, StringComparer.Ordinal);
-        foreach (var own in ClassesOf(_cluster.LocalGrainManifest))
-        {
-            if (!stored[own.Type].SelectMany(each => each.Patterns).SequenceEqual(own.Patterns, StringComparer.Ordinal))
-                await WriteAsync(own, expected: null, cancellationToken);
-        }
-    }
+    /// <summary>Changes when a silo joins or leaves.</summary>
+    public MajorMinorVersion Version => _cluster.Current.Version;
 
     /// <summary>
-    /// Adds the rows of other silos as they join. One of 0.4.0 writes none, and one with its own node does so late.
+    /// Stores the classes of all running silos, because one of 0.4.0 does not. It only adds patterns: a silo that lacks
+    /// one may have the earlier release.
     /// </summary>
-    public async Task StoreOthersAsync(CancellationToken stopping)
+    public async Task StoreAsync(CancellationToken cancellationToken)
     {
-        await foreach (var _ in _cluster.Updates.WithCancellation(stopping))
+        foreach (var running in Running.ToLookup(each => each.Type, each => each.Patterns, StringComparer.Ordinal))
         {
-            var running = Running.ToList();
-            var stored = (await ListAsync(stopping)).Select(each => each.Type);
-            foreach (var other in running.ExceptBy(stored, each => each.Type, StringComparer.Ordinal))
-                await WriteAsync(other, RowVersion.Absent, stopping);
+            while (!await TryAddAsync(running.Key, running.SelectMany(each => each), cancellationToken)) { }
         }
     }
 
     /// <summary>Reads the rows, and returns the function that gives a stream's subscribers by them.</summary>
-    public async Task<Func<StreamId, IEnumerable<Subscriber>>> ReadAsync(CancellationToken cancellationToken)
+    public Task<Func<StreamId, IEnumerable<Subscriber>>> ReadAsync() =>
+        (_reads ??= new(maxKeys: 1, _ => ReadRowsAsync(CancellationToken.None))).JoinAsync("");
+
+    private async Task<Func<StreamId, IEnumerable<Subscriber>>> ReadRowsAsync(CancellationToken cancellationToken)
     {
         Stored[] classes = [.. Running, .. await ListAsync(cancellationToken)];
-        var byNamespace = new Dictionary<string, Subscriber[]>(StringComparer.Ordinal);
+        var byNamespace = new ConcurrentDictionary<string, Subscriber[]>(StringComparer.Ordinal);
         return stream =>
             stream.GetNamespace() is var name && string.IsNullOrWhiteSpace(name)
                 ? []
@@ -100,11 +96,16 @@ internal sealed class ImplicitSubscribers(StreamRows rows, IServiceProvider host
     private async Task<List<Stored>> ListAsync(CancellationToken cancellationToken) =>
         (await rows.Table.ListAsync(rows.Keys.Implicit, cancellationToken)).ConvertAll(row => row.Read<Stored>());
 
-    private Task<string?> WriteAsync(Stored stored, string? expected, CancellationToken cancellationToken) =>
-        rows.Table.CommitAsync(
-            [rows.Table.Put(rows.Keys.ImplicitOf(GrainType.Create(stored.Type)), RowJson.Write(stored), expected)],
-            cancellationToken
-        );
+    private async Task<bool> TryAddAsync(string type, IEnumerable<string> patterns, CancellationToken cancellationToken)
+    {
+        var key = rows.Keys.ImplicitOf(GrainType.Create(type));
+        var row = await rows.Table.GetAsync(key, cancellationToken);
+        var stored = row?.Read<Stored>().Patterns ?? [];
+        var all = new Stored(type, [.. stored, .. patterns.Except(stored, StringComparer.Ordinal)]);
+        var write = rows.Table.Put(key, RowJson.Write(all), row?.Version ?? RowVersion.Absent);
+        return all.Patterns.Length == stored.Length
+            || await rows.Table.CommitAsync([write], cancellationToken) is not null;
+    }
 
     private sealed record Stored(string Type, string[] Patterns);
 }

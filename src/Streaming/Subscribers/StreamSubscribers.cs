@@ -16,19 +16,15 @@ internal sealed class StreamSubscribers(
 )
 {
     private readonly StreamPubSubType _kinds = host.GetOptionsByName<StreamPubSubOptions>(provider).PubSubType;
-    private readonly SharedRead<Func<StreamId, IEnumerable<Subscriber>>> _classes = new(1, _ =>
-        classes.ReadAsync(stopping)
-    );
 
     /// <summary>Only for the deliberate error, which remembers subscribers for some seconds.</summary>
     private readonly Dictionary<(QualifiedStreamId, long), Subscriber[]> _remembered = [];
 
-    public ExplicitSubscribers Explicit => field ??= ExplicitSubscribers.Create(provider, host, stopping);
+    private ExplicitSubscribers Explicit => field ??= ExplicitSubscribers.Create(provider, host, stopping);
 
     public async Task<Subscriber[]> ReadAsync(QualifiedStreamId stream)
     {
-        var classesOf = _kinds == StreamPubSubType.ExplicitGrainBasedOnly ? null : _classes.JoinAsync("");
-        classesOf?.Ignore();
+        var classesOf = _kinds == StreamPubSubType.ExplicitGrainBasedOnly ? null : classes.ReadAsync();
         var found = _kinds == StreamPubSubType.ImplicitOnly ? [] : await Explicit.ReadAsync(stream);
         if (DeliberateErrors.RemembersSubscribers)
         {
@@ -40,7 +36,7 @@ internal sealed class StreamSubscribers(
     }
 
     public async Task<bool> HasAsync(QualifiedStreamId stream, Subscriber subscriber) =>
-        (subscriber.IsClass ? (await _classes.JoinAsync(""))(stream) : await Explicit.ReadAsync(stream)).Contains(
+        (subscriber.IsClass ? (await classes.ReadAsync())(stream) : await Explicit.ReadAsync(stream)).Contains(
             subscriber
         );
 }

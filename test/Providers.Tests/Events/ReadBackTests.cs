@@ -58,6 +58,27 @@ public sealed class ReadBackTests(EventSilos silos, Hosts hosts)
             Assert.Equal((1500, 1500), await withLog.ReadAsync());
     }
 
+    [LongFact]
+    public async Task A_log_that_has_moved_to_GrainDb_wins_over_a_longer_old_one()
+    {
+        await using var silo = await StartAsync(Way.Network, silo =>
+            silo.AddMemoryGrainStorage("old").AddGrainDbEventStorageAsDefault(options => options.MigrateFrom = "old")
+        );
+        var (moved, left) = (NewTill(silo.Services), NewTill(silo.Services));
+        foreach (var till in new[] { moved, left })
+            await silo
+                .Services.GetRequiredKeyedService<IGrainStorage>("old")
+                .WriteStateAsync(
+                    ClassName,
+                    till.GetGrainId(),
+                    new GrainState<LogStateWithMetaData<IPayment>>(new() { Log = [new Paid(1), new Paid(1)] }),
+                    Token
+                );
+        await StoreAsync(silo.Services, moved, new LogStateWithMetaData<IPayment> { Log = [new Paid(3)] });
+
+        Assert.Equal(((1, 3), (2, 2)), (await moved.ReadAsync(), await left.ReadAsync()));
+    }
+
     [Fact]
     public async Task A_grain_of_StateStorage_does_not_begin_empty()
     {

@@ -117,6 +117,7 @@ public sealed class Box<T>
     public T? Value { get; set; }
 }
 
+#pragma warning disable ORLEANS0004 // Its caches have no mark.
 [GenerateSerializer]
 public sealed class Cached
 {

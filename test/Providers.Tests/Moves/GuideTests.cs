@@ -120,8 +120,8 @@ public sealed class GuideTests(Hosts hosts)
         await migration.CopyAsync<Money>(await move.IdsAsync<StringWallet>("s"), "s", Token);
         await migration.CopyAsync<Money>(await move.IdsAsync<GuidWallet>("g"), "g", Token);
         await migration.CopyAsync<Money>(await move.IdsAsync<LongWallet>("l"), "l", Token);
-        await migration.CopyAsync<Money>(await move.IdsAsync<GuidAndTextWallet>("shared", "guidand"), "shared", Token);
-        await migration.CopyAsync<Money>(await move.IdsAsync<LongAndTextWallet>("shared", "longand"), "shared", Token);
+        await CopySharedAsync<GuidAndTextWallet, Cash>();
+        await CopySharedAsync<LongAndTextWallet, Savings>();
         await move.CopySubscriptionsAsync();
         foreach (var id in await move.IdsAsync<Ledger>(typeof(Ledger).FullName!))
             await silo.Grains.GetGrain<ILedger>(id).HasUnconfirmedAsync();
@@ -137,6 +137,18 @@ public sealed class GuideTests(Hosts hosts)
         Assert.Equal(ids.Count, await migration.CopyAsync<Money>(ids, "s", Token));
         Assert.Equal(1, late.Sum);
         Assert.Empty(await move.LeftBehindAsync(typeof(Ledger)));
+
+        // Only JSON names the class of a state.
+        async Task CopySharedAsync<TGrain, TState>() =>
+            await migration.CopyAsync<TState>(
+                _case.IsBinary
+                    ? _wallets.Keys.Where(id =>
+                        typeof(TGrain).Name.Equals($"{id.Type}", StringComparison.OrdinalIgnoreCase)
+                    )
+                    : await move.IdsAsync<TGrain>("state", typeof(TState).FullName!),
+                "state",
+                Token
+            );
     }
 
     private async Task ChangeAsync(RunningHost silo)
@@ -157,10 +169,18 @@ public sealed class GuideTests(Hosts hosts)
         await move.CopyBackAsync<StringWallet, Money>("s");
         await move.CopyBackAsync<GuidWallet, Money>("g");
         await move.CopyBackAsync<LongWallet, Money>("l");
-        await move.CopyBackAsync<GuidAndTextWallet, Money>("shared");
-        await move.CopyBackAsync<LongAndTextWallet, Money>("shared");
+        await move.CopyBackAsync<GuidAndTextWallet, Cash>("state");
+        await move.CopyBackAsync<LongAndTextWallet, Savings>("state");
+        Assert.Equal(
+            ["ledger", "pubsubrendezvous"],
+            (await move.NotCopiedBackAsync(typeof(Ledger)))
+                .Select(key => key.Split('/')[1])
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+        );
         await move.CopySubscriptionsBackAsync();
         await move.CopyLogsBackAsync<Ledger, LedgerEvent>("Default");
+        Assert.Empty(await move.NotCopiedBackAsync(typeof(Ledger)));
     }
 
     private async Task AssertHasAllAsync(RunningHost silo)

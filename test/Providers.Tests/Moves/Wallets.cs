@@ -51,10 +51,32 @@ public sealed class GuidWallet([PersistentState("g")] IPersistentState<Money> st
 
 public sealed class LongWallet([PersistentState("l")] IPersistentState<Money> stored) : Wallet(stored), ILongWallet;
 
-public sealed class GuidAndTextWallet([PersistentState("shared")] IPersistentState<Money> stored)
-    : Wallet(stored),
-        IGuidAndTextWallet;
+[GenerateSerializer]
+public abstract class Purse
+{
+    [Id(0)]
+    public Money? Money { get; set; }
+}
 
-public sealed class LongAndTextWallet([PersistentState("shared")] IPersistentState<Money> stored)
-    : Wallet(stored),
-        ILongAndTextWallet;
+[GenerateSerializer]
+public sealed class Cash : Purse;
+
+[GenerateSerializer]
+public sealed class Savings : Purse;
+
+/// <summary>The states of all such classes have one name.</summary>
+public abstract class Wallet<T> : Grain<T>, IWallet
+    where T : Purse
+{
+    public Task<Money?> ReadAsync() => Task.FromResult(State.Money);
+
+    public Task WriteAsync(Money? money)
+    {
+        State.Money = money;
+        return WriteStateAsync();
+    }
+}
+
+public sealed class GuidAndTextWallet : Wallet<Cash>, IGuidAndTextWallet;
+
+public sealed class LongAndTextWallet : Wallet<Savings>, ILongAndTextWallet;

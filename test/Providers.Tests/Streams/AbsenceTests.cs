@@ -22,8 +22,18 @@ public sealed class AbsenceTests(Hosts hosts)
             .Select(key => new TestStream(first.Services, key: key, space: "mails"))
             .ToList();
         var rows = TestStreams.RowsOf(first.Services, "events");
+        var ofAnotherRelease = rows.Table.Put(
+            $"{rows.Keys.Implicit}mailbox",
+            """{"type":"mailbox","patterns":["namespace:b"]}"""
+        );
+        await rows.Table.CommitAsync([ofAnotherRelease], Token);
         await using (await StartAsync(way))
-            await UntilAsync(async () => await rows.Table.GetAsync($"{rows.Keys.Implicit}mailbox", Token) is not null);
+            await UntilAsync(async () =>
+                (await rows.Table.GetAsync(ofAnotherRelease.Key, Token))!.Value.Text.Contains(
+                    "b\",\"namespace:mails",
+                    StringComparison.Ordinal
+                )
+            );
 
         await Task.WhenAll(streams.Select(stream => stream.PublishAsync("away")));
         await first.Services.GetRequiredService<Logged>().AwaitAsync(9711, "implicit/mailbox");
@@ -131,7 +141,12 @@ public sealed class AbsenceTests(Hosts hosts)
         }
 
         // A client that stops in order unsubscribes. One that is killed leaves this row.
-        Assert.NotNull(await stream.States.CommitAsync([stream.States.Put(subscribed.Key, subscribed.Value, Rows.RowVersion.Absent)], Token));
+        Assert.NotNull(
+            await stream.States.CommitAsync(
+                [stream.States.Put(subscribed.Key, subscribed.Value, Rows.RowVersion.Absent)],
+                Token
+            )
+        );
         await stream.SubscribeWithoutAnswerAsync();
 
         foreach (var number in TestStream.Numbers(2))

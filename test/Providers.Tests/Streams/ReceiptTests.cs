@@ -1,5 +1,7 @@
 using GrainDb.Client;
 using GrainDb.Providers.Batches;
+using GrainDb.Providers.Calls;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using Xunit;
 
@@ -125,6 +127,37 @@ public sealed class ReceiptTests(Hosts hosts)
         await stream.DrainedAsync();
 
         Assert.Equal(Enumerable.Range(tokens[0].Item2, 3).Select(index => (version!, index)), tokens);
+    }
+
+    /// <summary>The handles of memory streams are rewindable, as are some that an application has stored.</summary>
+    [Theory, InlineData("memory", false), InlineData("events", true)]
+    public async Task No_event_of_a_call_is_dropped_by_a_handle_that_knows_its_first_or_is_replaced(
+        string provider,
+        bool resumes
+    )
+    {
+        var (stream, orleans) = (
+            new TestStream(hosts[Way.OwnNode], provider),
+            hosts[Way.OwnNode].GetRequiredService<OrleansStreams>()
+        );
+        var (id, heard) = (new QualifiedStreamId(provider, stream.Events.StreamId), "");
+        StreamSubscriptionHandle<object> handle = null!;
+        handle = await stream.Events.SubscribeAsync(HearAsync);
+        var to = Assert.Single(await orleans.Explicit.GetAllSubscriptions(id, default, Token)).GrainId;
+
+        await orleans.DeliverAsync(to, handle.HandleId, id, [Row(1, "a", "b")]);
+        await orleans.DeliverAsync(to, handle.HandleId, id, [Row(1, "a", "b"), Row(2, "c", "d"), Row(3, "e")]);
+
+        Assert.Equal("abcde", heard);
+
+        EventBatch Row(int number, params List<object> events) =>
+            new($"{number}", new(id, events, null), new EventSequenceTokenV2(number));
+
+        async Task HearAsync(object item, StreamSequenceToken? token)
+        {
+            heard += item;
+            handle = resumes ? await handle.ResumeAsync(HearAsync) : handle;
+        }
     }
 
     private sealed class Observer(Action<StreamSequenceToken> take) : IAsyncObserver<object>

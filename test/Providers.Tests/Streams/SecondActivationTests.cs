@@ -1,4 +1,5 @@
 using Orleans.Storage;
+using Orleans.Streams;
 using Xunit;
 
 namespace GrainDb.Providers.Tests.Streams;
@@ -15,25 +16,42 @@ public sealed class SecondActivationTests(Hosts hosts)
         var (stream, name) = (new TestStream(hosts[way]), NewName());
         await SubscribeElsewhereAsync(stream, name);
         await stream.Grain(name).DeactivateAsync();
-        await stream.Neighbour().SubscribeAsync(name: name); // this activation is not told of the subscription
+        await stream.Neighbour().SubscribeAsync(name: name); // activates it
 
         await stream.PublishAsync("after");
 
         await stream.AssertHeardAsync(name, "after");
     }
 
-    [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
-    public async Task Such_a_subscription_can_be_ended_after_its_first_event(Way way)
+    [Theory, InlineData(Way.Network, false), InlineData(Way.OwnNode, true)]
+    public async Task Such_a_subscription_can_be_ended(Way way, bool isFaulted)
     {
-        var (stream, name) = (new TestStream(hosts[way]), NewName());
-        await SubscribeElsewhereAsync(stream, name);
-        await stream.PublishAsync("first");
-        await stream.AssertHeardAsync(name, "first");
+        var stream = new TestStream(hosts[way]);
+        var subscription = GuidId.GetGuidId(await SubscribeElsewhereAsync(stream, NewName()));
+        var stored = await stream.SubscriptionsAsync();
+        var id = new QualifiedStreamId("events", stream.Events.StreamId);
+        var pubSub = PubSub(way);
 
-        await stream.Grain(name).UnsubscribeAsync();
+        await (
+            isFaulted
+                ? pubSub.FaultSubscription(id, subscription, Token)
+                : pubSub.UnregisterConsumer(subscription, id, Token)
+        );
 
-        Assert.DoesNotContain(name, (await stream.SubscriptionsAsync()).Value.Text, StringComparison.Ordinal);
+        Assert.NotEqual(stored.Version, (await stream.SubscriptionsAsync()).Version);
+        Assert.NotEqual(
+            subscription.Guid,
+            Assert.Single(await pubSub.GetAllSubscriptions(id, default, Token)).SubscriptionId
+        );
     }
+
+    [Fact]
+    public Task Unchanged_subscriptions_are_not_decoded_again() =>
+        (Task)
+            new Func<Task>(WriteAndReadAsync<object>)
+                .Method.GetGenericMethodDefinition()
+                .MakeGenericMethod(OrleansType("PubSubGrainState"))
+                .Invoke(this, null)!;
 
     [Fact]
     public async Task Subscriptions_outlive_their_loss_in_a_memory_storage()
@@ -50,17 +68,40 @@ public sealed class SecondActivationTests(Hosts hosts)
 
         await storage.ClearStateAsync("PubSubRendezvousGrain", grain, state, Token);
 
+        var listed = await PubSub(Way.Network)
+            .GetAllSubscriptions(new("forgetful", stream.Events.StreamId), default, Token);
+        Assert.Equal(stream.Grain(name).GetGrainId(), Assert.Single(listed).GrainId);
         await stream.PublishAsync("after");
         await stream.AssertHeardAsync(name, "after");
     }
 
-    private static async Task SubscribeElsewhereAsync(TestStream stream, string name)
+    private IStreamPubSub PubSub(Way way) =>
+        (IStreamPubSub)ActivatorUtilities.CreateInstance(hosts[way], OrleansType("GrainBasedPubSubRuntime"));
+
+    private static Type OrleansType(string name) =>
+        typeof(IStreamPubSub).Assembly.GetType($"Orleans.Streams.{name}", throwOnError: true)!;
+
+    private async Task WriteAndReadAsync<T>()
+        where T : class, new()
+    {
+        var storage = hosts[Way.Network].GetRequiredKeyedService<IGrainStorage>("PubSubStore");
+        var (grain, written) = (GrainId.Create("test", NewName()), new T());
+        var state = new GrainState<T>(written);
+        await storage.WriteStateAsync("subscriptions", grain, state, Token);
+
+        await storage.ReadStateAsync("subscriptions", grain, state, Token);
+
+        Assert.Same(written, state.State);
+    }
+
+    private static async Task<Guid> SubscribeElsewhereAsync(TestStream stream, string name)
     {
         var states = stream.States;
         await stream.SubscribeAsync(); // without any subscriber, the activation would end
-        await stream.Grain(name).SubscribeAsync("events", stream.Key);
+        var subscription = await stream.Grain(name).SubscribeAsync("events", stream.Key);
         var withIt = await stream.SubscriptionsAsync();
         await stream.Grain(name).UnsubscribeAsync();
         await states.CommitAsync([states.Put(withIt.Key, withIt.Value)], Token);
+        return subscription;
     }
 }

@@ -24,6 +24,7 @@ internal static class TestStreams
             Standstill = TimeSpan.FromMilliseconds(200),
             Parking = Hanging.Limit,
             Patience = Hanging.Limit,
+            Sweep = TimeSpan.FromMilliseconds(100),
             Retry = TimeSpan.FromMilliseconds(250),
         };
         silo.AddGrainDbStreams(name, options => (options.ConnectionString, options.Times) = (connection, times));
