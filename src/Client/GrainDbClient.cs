@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -360,29 +359,33 @@ public sealed class GrainDbClient : IDisposable
     /// </summary>
     public void Dispose() => _transport.Dispose();
 
-    private async Task<T> RepeatAsync<T>(
+    private Task<T> RepeatAsync<T>(
         Func<Transaction, Task<T>> work,
         TransactionOptions options,
         CancellationToken cancellationToken
     )
     {
-        var began = Stopwatch.GetTimestamp();
-        for (var round = 0; ; round++)
-        {
-            try
+        var attempts = new TransactionAttempts<QualifiedKey>(options.Claim ?? [], options.RetryFor);
+        return attempts.RunAsync<T, GrainDbException>(
+            async () =>
             {
-                var transaction = await Transaction.BeginAsync(_transport, options, cancellationToken);
-                return await transaction.RunAsync(work, cancellationToken);
-            }
-            catch (GrainDbException exception)
-                when (RetryRules.IsOverForTransaction(exception.Failure)
-                    && Stopwatch.GetElapsedTime(began) < options.RetryFor
-                )
+                using var link = await TransactionLink.BeginAsync(
+                    _transport,
+                    options,
+                    attempts.SentClaim,
+                    cancellationToken
+                );
+                attempts.AreClaimsTaken = link.TakesWrites;
+                return await new Transaction(_transport, link, options, attempts).RunAsync(work, cancellationToken);
+            },
+            static failed => RetryRules.IsOverForTransaction(failed.Failure),
+            static failed => failed.Failure.Code == Failure.TransactionConflict ? failed.Failure.Keys : null,
+            (failed, pause) =>
             {
-                ClientInstruments.CountRetry(TransactionOperation, keyspace: null, exception.Failure);
-                await _transport.PauseAsync(Backoff.After(round), cancellationToken);
+                ClientInstruments.CountRetry(TransactionOperation, keyspace: null, failed.Failure);
+                return _transport.PauseAsync(pause, cancellationToken);
             }
-        }
+        );
     }
 
     private static SocketsHttpHandler CreateHandler(GrainDbClientOptions options)

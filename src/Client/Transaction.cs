@@ -1,6 +1,5 @@
-using System.Buffers;
+using System.Buffers.Text;
 using System.Collections.Concurrent;
-using System.Text.Json;
 using GrainDb.Client.Http;
 using GrainDb.Client.Wire;
 using GrainDb.Shared;
@@ -11,11 +10,12 @@ namespace GrainDb.Client;
 /// An interactive transaction, as
 /// <see cref="GrainDbClient.TransactAsync(Func{Transaction, Task}, TransactionOptions, CancellationToken)"/> hands it
 /// to its delegate. Reads see one snapshot and the transaction's own writes. Others see the writes after the delegate,
-/// all at once. The database gives up a transaction that makes no request for 15 seconds.
+/// all at once. The database gives up a transaction that makes no call for 15 seconds.
 /// <para>
 /// The commit waits for every call, also one that is not awaited. Calls of one key take effect in their order. After a
 /// write has failed nothing commits, even if the delegate catches the exception. Await each method of your own that
-/// makes several calls, because the commit can come between two of them.
+/// makes several calls, because the commit can come between two of them. Small writes travel with the commit, so the
+/// database refuses them only then.
 /// </para>
 /// </summary>
 public sealed class Transaction
@@ -29,23 +29,33 @@ public sealed class Transaction
         detail
     ));
 
-    /// <summary>Keys with a write of which an earlier attempt can still arrive.</summary>
-    private readonly ConcurrentDictionary<QualifiedKey, bool> _unsettled = new();
-    private Session? _session;
-    private readonly string _path;
+    private readonly TransactionLink _link;
+    private readonly TransactionOptions _options;
+    private readonly TransactionAttempts<QualifiedKey> _attempts;
+    private readonly KeptWrites _kept = new();
 
-    private Transaction(Transport transport, OpenTransaction open, Session? session)
+    /// <summary>Keys with a write of which an earlier attempt can still arrive.</summary>
+    private readonly ConcurrentDictionary<QualifiedKey, bool> _unsettled = new(concurrencyLevel: 1, capacity: 0);
+
+    /// <summary>The values that came with the begin, until their keys are written.</summary>
+    private readonly ConcurrentDictionary<QualifiedKey, ClaimedValue> _claimed = new(concurrencyLevel: 1, capacity: 0);
+    private Session? _session;
+    private CancellationToken _cancellation;
+
+    internal Transaction(
+        Transport transport,
+        TransactionLink link,
+        TransactionOptions options,
+        TransactionAttempts<QualifiedKey> attempts
+    )
     {
-        _transport = transport;
-        _session = session;
-        _path = $"/v1/txn/{open.Id}";
-        ReadTimestamp = open.ReadTimestamp;
+        (_transport, _link, _options, _attempts, _session) = (transport, link, options, attempts, options.Session);
+        foreach (var value in link.Open.Claimed ?? [])
+            _claimed[attempts.Claim[value.Index]] = value;
     }
 
     /// <summary>The snapshot that it reads.</summary>
-    public string ReadTimestamp { get; }
-
-    private Isolation Isolation { get; init; }
+    public string ReadTimestamp => _link.Open.ReadTimestamp;
 
     /// <summary>Reads a key.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -64,11 +74,15 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        return new(_transport, keyspace.Format, $"{_path}/kv/{UrlPath.Segment(keyspace.Name)}", range, path =>
-            Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
+        return new(_transport, keyspace.Format, $"{_link.Path}/kv/{UrlPath.Segment(keyspace.Name)}", range, path =>
+            _link.Ask(HttpMethod.Get, path).Named("scan", keyspace.Name)
         )
         {
-            InTurn = send => _calls.ScanAsync(keyspace.Name, send),
+            InTurn = send => _calls.ScanAsync(keyspace.Name, async () =>
+                {
+                    await SendKeptAsync(keyspace.Name, key: null, _cancellation);
+                    return await send();
+                }),
         };
     }
 
@@ -91,12 +105,11 @@ public sealed class Transaction
         WriteAsync(
             keyspace,
             key,
-            "put",
-            path =>
+            ttl,
+            () =>
             {
                 keyspace.RefuseLease("A put of an interactive transaction");
-                var blob = keyspace.Format.Write(key, value);
-                return Ask(HttpMethod.Put, Call.WithTimeToLive(path, ttl), blob.Bytes, blob.MediaType);
+                return keyspace.Format.Write(key, value);
             },
             cancellationToken
         );
@@ -107,7 +120,7 @@ public sealed class Transaction
     /// <param name="key">The key.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     public Task DeleteAsync<T>(Keyspace<T> keyspace, Key key, CancellationToken cancellationToken = default) =>
-        WriteAsync(keyspace, key, "delete", path => Ask(HttpMethod.Delete, path), cancellationToken);
+        WriteAsync(keyspace, key, ttl: null, static () => default(Blob?), cancellationToken);
 
     /// <summary>Deletes a key at the commit, and tells whether the transaction saw it.</summary>
     /// <typeparam name="T">Type of the value.</typeparam>
@@ -129,9 +142,8 @@ public sealed class Transaction
         {
             ArgumentNullException.ThrowIfNull(keyspace);
             _session ??= keyspace.Session;
-            var call = Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name);
             var answer = await _calls.ReadAsync(keyspace.Name, key.ToBase64(), () =>
-                _transport.SendAsync(call, cancellationToken)
+                FetchAsync(new(keyspace.Name, key), cancellationToken)
             );
             return answer.Failure?.Code != Failure.KeyNotFound && answer.Require() is not null;
         }
@@ -152,11 +164,11 @@ public sealed class Transaction
     /// </exception>
     public async Task CheckHeldAsync(LockHandle held, CancellationToken cancellationToken = default)
     {
-        var read = _calls.Prepare(() =>
+        var name = _calls.Prepare(() =>
         {
             ArgumentNullException.ThrowIfNull(held);
-            return Isolation == Isolation.Serializable
-                ? Ask(HttpMethod.Get, PathOf(held.Keyspace, held.Key)).Named("get", held.Keyspace.Name)
+            return _options.Isolation == Isolation.Serializable
+                ? new QualifiedKey(held.Keyspace.Name, held.Key)
                 : throw new InvalidOperationException(
                     $"{nameof(CheckHeldAsync)} needs Isolation.Serializable in the transaction's options. "
                         + "Else the commit does not check that the lock is still held."
@@ -166,48 +178,16 @@ public sealed class Transaction
         // It counts as a write, so that nothing commits if the delegate catches its failure.
         await _calls.WriteAsync(held.Keyspace.Name, held.Key.ToBase64(), async () =>
         {
-            var answer = await _transport.SendAsync(read, cancellationToken);
+            var answer = await FetchAsync(name, cancellationToken);
             var snapshot = answer.Header("GrainDb-Read-Timestamp") ?? ReadTimestamp;
             held.Require(held.Keyspace.ReadEntry(held.Key, answer), snapshot);
         });
     }
 
-    internal static async Task<Transaction> BeginAsync(
-        Transport transport,
-        TransactionOptions options,
-        CancellationToken cancellationToken
-    )
-    {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body))
-        {
-            json.WriteStartObject();
-            json.WriteIsolation(options.Isolation);
-            json.WriteBoolean("readOnly"u8, options.IsReadOnly);
-            json.WriteEndObject();
-        }
-
-        var call = Call.Harmless(
-            HttpMethod.Post,
-            "/v1/txn",
-            body.WrittenMemory,
-            "application/json",
-            options.Session,
-            isInTransaction: true
-        );
-        return new(
-            transport,
-            (await transport.SendAsync(call.Named("begin"), cancellationToken)).Read(WireJson.Default.OpenTransaction),
-            options.Session
-        )
-        {
-            Isolation = options.Isolation,
-        };
-    }
-
     /// <summary>Runs the delegate, waits for its calls, and commits.</summary>
     internal async Task<T> RunAsync<T>(Func<Transaction, Task<T>> work, CancellationToken cancellationToken)
     {
+        _cancellation = cancellationToken;
         T result;
         try
         {
@@ -219,6 +199,7 @@ public sealed class Transaction
             throw;
         }
 
+        _transport.Transactions.Note(_attempts.Keys);
         await CommitAsync(cancellationToken);
         return result;
     }
@@ -229,34 +210,83 @@ public sealed class Transaction
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         _session ??= keyspace.Session;
-        var call = Ask(HttpMethod.Get, PathOf(keyspace, key)).Named("get", keyspace.Name);
+        var name = new QualifiedKey(keyspace.Name, key);
         return await _calls.ReadAsync(keyspace.Name, key.ToBase64(), async () =>
-            keyspace.ReadEntry(key, await _transport.SendAsync(call, cancellationToken))
-        );
+        {
+            NoteKey(name, isWritten: false);
+            if (cancellationToken.IsCancellationRequested || !_claimed.TryGetValue(name, out var claimed))
+                return keyspace.ReadEntry(key, await FetchAsync(name, cancellationToken));
+            _link.NoteUnsentCall();
+            var value = new Blob(Base64Url.DecodeFromChars(claimed.Value64), claimed.ContentType);
+            return new Entry<T>(key, keyspace.Format.Read(key, value), claimed.Version, null);
+        });
     }
 
-    /// <summary>Every write goes through here. It makes its request at once, because the value can change.</summary>
+    /// <summary>Copies the key: a later attempt finds a value by it, and the caller may reuse its buffer.</summary>
+    private void NoteKey(QualifiedKey name, bool isWritten) =>
+        _attempts.Note(name with { Key = new(name.Key.Bytes.ToArray()) }, isWritten);
+
+    private async Task<Answer> FetchAsync(QualifiedKey key, CancellationToken cancellationToken)
+    {
+        await SendKeptAsync(key.Keyspace, key.Key, _cancellation);
+        var call = _link.Ask(HttpMethod.Get, PathOf(key)).Named("get", key.Keyspace);
+        return await _transport.SendAsync(_link.Share(call), cancellationToken);
+    }
+
+    /// <summary>Every write goes through here. It encodes its value at once, because the value can change.</summary>
     private async Task WriteAsync<T>(
         Keyspace<T> keyspace,
         Key key,
-        string operation,
-        Func<string, Call> ask,
+        TimeSpan? ttl,
+        Func<Blob?> encode,
         CancellationToken cancellationToken
     )
     {
-        var call = _calls.Prepare(() =>
+        var write = _calls.Prepare(() =>
         {
             ArgumentNullException.ThrowIfNull(keyspace);
-            return ask(PathOf(keyspace, key)).Named(operation, keyspace.Name);
+            return new KeptWrites.Write(new(keyspace.Name, key), encode(), ttl);
         });
         _session ??= keyspace.Session;
-        await _calls.WriteAsync(keyspace.Name, key.ToBase64(), () =>
-            SendAsync(call, new(keyspace.Name, key), cancellationToken)
-        );
+        await _calls.WriteAsync(keyspace.Name, key.ToBase64(), async () =>
+        {
+            NoteKey(write.Key, isWritten: true);
+            _claimed.TryRemove(write.Key, out _);
+            await SendKeptAsync(keyspace.Name, key, cancellationToken);
+            if (
+                _link.TakesWrites
+                && !_options.IsReadOnly
+                && !cancellationToken.IsCancellationRequested
+                && !_unsettled.ContainsKey(write.Key)
+                && _kept.TryKeep(write)
+            )
+                _link.NoteUnsentCall();
+            else
+                await SendAsync(write, cancellationToken);
+        });
     }
 
-    private async Task SendAsync(Call write, QualifiedKey key, CancellationToken cancellationToken)
+    /// <summary>
+    /// Sends the kept writes that a call must come after. If one fails, nothing commits, even if that call is a read.
+    /// </summary>
+    private async Task SendKeptAsync(string keyspace, Key? key, CancellationToken cancellationToken)
     {
+        try
+        {
+            if (_kept.Take(keyspace, key) is [_, ..] writes)
+                await Task.WhenAll(writes.Select(write => SendAsync(write, cancellationToken)));
+        }
+        catch (Exception exception)
+        {
+            _calls.Fail(exception);
+            throw;
+        }
+    }
+
+    private async Task SendAsync(KeptWrites.Write write, CancellationToken cancellationToken)
+    {
+        var key = write.Key;
+
         // The late attempt would replace this write. The transaction runs again, as after any conflict.
         if (_unsettled.ContainsKey(key))
         {
@@ -266,32 +296,36 @@ public sealed class Transaction
             );
         }
 
-        (await _transport.SendAsync(write, cancellationToken)).Require();
-        if (write.MayArriveAgain)
+        var method = write.Value is null ? HttpMethod.Delete : HttpMethod.Put;
+        var call = _link.Ask(method, Call.WithTimeToLive(PathOf(key), write.Ttl), write.Value);
+        (await _transport.SendAsync(call.Named(write.Operation, key.Keyspace), cancellationToken)).Require();
+        if (call.MayArriveAgain)
             _unsettled[key] = true;
     }
 
-    private async Task CommitAsync(CancellationToken cancellationToken) =>
-        (
-            await _transport.SendAsync(
-                Call.Write(HttpMethod.Post, $"{_path}/commit", session: _session, isInTransaction: true)
-                    .Named("commit"),
-                cancellationToken
-            )
-        ).Require();
+    private async Task CommitAsync(CancellationToken cancellationToken)
+    {
+        var call = Call.Write(
+            HttpMethod.Post,
+            $"{_link.Path}/commit",
+            idempotencyKey: null,
+            _kept.ToBody(),
+            "application/json",
+            _session,
+            isInTransaction: true
+        );
+        (await _transport.SendAsync(_link.Share(call.Named("commit")), cancellationToken)).Require();
+    }
 
     /// <summary>
     /// Frees what the node keeps for the transaction. If that fails, the node does it by itself after some seconds.
     /// </summary>
     private Task<Answer> RollBackAsync() =>
-        _transport.TryAsync(Ask(HttpMethod.Post, $"{_path}/rollback"), RollbackLimit, CancellationToken.None);
+        _transport.TryAsync(
+            _link.Share(_link.Ask(HttpMethod.Post, $"{_link.Path}/rollback")),
+            RollbackLimit,
+            CancellationToken.None
+        );
 
-    private string PathOf<T>(Keyspace<T> keyspace, Key key) => key.PathBelow($"{_path}/kv", keyspace.Name);
-
-    private static Call Ask(
-        HttpMethod method,
-        string path,
-        ReadOnlyMemory<byte>? body = null,
-        string? mediaType = null
-    ) => Call.Harmless(method, path, body, mediaType, isInTransaction: true);
+    private string PathOf(QualifiedKey key) => key.Key.PathBelow($"{_link.Path}/kv", key.Keyspace);
 }

@@ -6,6 +6,12 @@ public sealed class TransactionOptions
     /// <summary>What else may happen meanwhile.</summary>
     public Isolation Isolation { get; init; }
 
+    /// <summary>
+    /// Busy keys that it will write. It queues for them before it begins, and so usually runs once. Without this it
+    /// queues only after a conflict. The first 16 count. It is no lock: the transaction can still run again.
+    /// </summary>
+    public IReadOnlyList<QualifiedKey>? Claim { get; init; }
+
     /// <summary>Whether it only reads. It then never meets a conflict.</summary>
     public bool IsReadOnly { get; init; }
 

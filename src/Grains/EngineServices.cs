@@ -17,6 +17,7 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
+using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -100,7 +101,10 @@ internal static class EngineServices
         services.Offer<IRecovery>(node => node.Repairs.Recovery);
         services.Offer<IRangeDamage>(node => node.Repairs.Damage);
         services.Offer(node => node.Requests.Context.Commits);
-        services.Offer(node => (CoordinatorRoutes)node.Requests.Coordinators);
+        services.Offer(node => node.Requests.Open);
+        services.Offer(node => node.Requests.Coordinators);
+        services.Offer<ITransactionStore>(node => node.Requests.Transactions);
+        services.Offer(node => (TransactionFronts)node.Requests.Fronts!);
     }
 
     private static void Offer<T>(this IServiceCollection services, Func<EngineNode, T> part)
@@ -127,7 +131,7 @@ internal static class EngineServices
             TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
-            CoordinatorsOf = regions => ActivatorUtilities.CreateInstance<CoordinatorRoutes>(provider, regions),
+            FrontsOf = regions => ActivatorUtilities.CreateInstance<TransactionFronts>(provider, regions),
             Secrets = SecretNumbers.Next,
             OnTransactionAnswered = TransactionInstruments.Answered,
         };

@@ -81,7 +81,6 @@ public static class GrainDbNode
         services.AddSingleton<LiveNodes>();
         services.AddPart<HealthMonitor>();
         GrainSearch.AddTo(services);
-        services.AddSingleton<DirectoryShares>();
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<CutOffRegion>();
         services.AddSingleton<SharedSettings>();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Api.Keyspaces;
 using GrainDb.Interfaces.Errors;
@@ -115,30 +116,47 @@ public sealed class LocalDatabase
     /// It met conflicts until <see cref="GrainDbOptions.Timeout"/>, or failed. The outcome says whether it is
     /// committed.
     /// </exception>
+    public Task<T> TransactAsync<T>(
+        Func<LocalTransaction, Task<T>> work,
+        IsolationLevel? isolation = null,
+        CancellationToken cancellationToken = default
+    ) => TransactAsync([], work, isolation, cancellationToken);
+
+    /// <inheritdoc cref="TransactAsync{T}(Func{LocalTransaction, Task{T}}, IsolationLevel?, CancellationToken)"/>
+    public Task TransactAsync(
+        Func<LocalTransaction, Task> work,
+        IsolationLevel? isolation = null,
+        CancellationToken cancellationToken = default
+    ) => TransactAsync([], work, isolation, cancellationToken);
+
+    /// <summary>
+    /// Runs a transaction that first queues for the busy keys in <paramref name="claim"/>, and so usually runs once.
+    /// The first 16 count. It is no lock: the delegate can still run again.
+    /// </summary>
     public async Task<T> TransactAsync<T>(
+        IEnumerable<(string Keyspace, string Key)> claim,
         Func<LocalTransaction, Task<T>> work,
         IsolationLevel? isolation = null,
         CancellationToken cancellationToken = default
     )
     {
+        ArgumentNullException.ThrowIfNull(claim);
         ArgumentNullException.ThrowIfNull(work);
-        var began = Stopwatch.GetTimestamp();
-        for (var round = 0; ; round++)
-        {
-            try
-            {
-                return await LocalTransaction.AttemptAsync(_node, work, isolation, cancellationToken);
-            }
-            catch (GrainDbException exception)
-                when (MayRunAgain(exception.Failure) && Stopwatch.GetElapsedTime(began) < _node.Timeout)
-            {
-                await Task.Delay(Backoff.After(round), cancellationToken);
-            }
-        }
+        var attempts = new TransactionAttempts<(string Keyspace, string Key)>(claim, _node.Timeout);
+        return await attempts.RunAsync<T, GrainDbException>(
+            () => LocalTransaction.AttemptAsync(_node, work, isolation, attempts, cancellationToken),
+            static failed => MayRunAgain(failed.Failure),
+            static failed =>
+                failed.Failure.Code == ErrorCode.TransactionConflict
+                    ? failed.Failure.Keys.Select(key => (key.Keyspace, Encoding.UTF8.GetString(key.Key.Span)))
+                    : null,
+            (_, pause) => Task.Delay(pause, cancellationToken)
+        );
     }
 
-    /// <inheritdoc cref="TransactAsync{T}"/>
+    /// <summary>Runs a transaction that first queues for the busy keys in <paramref name="claim"/>.</summary>
     public Task TransactAsync(
+        IEnumerable<(string Keyspace, string Key)> claim,
         Func<LocalTransaction, Task> work,
         IsolationLevel? isolation = null,
         CancellationToken cancellationToken = default
@@ -146,6 +164,7 @@ public sealed class LocalDatabase
     {
         ArgumentNullException.ThrowIfNull(work);
         return TransactAsync(
+            claim,
             async transaction =>
             {
                 await work(transaction);

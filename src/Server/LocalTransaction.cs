@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -18,10 +19,15 @@ public sealed class LocalTransaction
     ));
     private readonly NodeAccess _node;
     private readonly TransactionId _id;
+    private readonly TransactionAttempts<(string Keyspace, string Key)> _attempts;
     private readonly CancellationToken _cancellation;
 
-    private LocalTransaction(NodeAccess node, TransactionId id, CancellationToken cancellation) =>
-        (_node, _id, _cancellation) = (node, id, cancellation);
+    private LocalTransaction(
+        NodeAccess node,
+        TransactionId id,
+        TransactionAttempts<(string Keyspace, string Key)> attempts,
+        CancellationToken cancellation
+    ) => (_node, _id, _attempts, _cancellation) = (node, id, attempts, cancellation);
 
     internal TransactionId Id => _id;
 
@@ -116,6 +122,7 @@ public sealed class LocalTransaction
         NodeAccess node,
         Func<LocalTransaction, Task<T>> work,
         IsolationLevel? isolation,
+        TransactionAttempts<(string Keyspace, string Key)> attempts,
         CancellationToken cancellationToken
     )
     {
@@ -124,19 +131,24 @@ public sealed class LocalTransaction
             ReadOnly: false,
             Timestamp.Zero,
             TransactionLimits.DefaultDuration
-        );
-        var id = NodeAccess
-            .Require(
-                await node.RunAsync(
-                    async () => await node.Transactions.BeginAsync(options, node.Timeout, cancellationToken),
-                    cancellationToken
-                )
+        )
+        {
+            Claim = attempts
+                .SentClaim?.Select(key => new ConflictKey(key.Keyspace, Encoding.UTF8.GetBytes(key.Key)))
+                .ToArray(),
+        };
+        var begun = NodeAccess.Require(
+            await node.RunAsync(
+                async () => await node.Transactions.BeginAsync(options, node.Timeout, cancellationToken),
+                cancellationToken
             )
-            .Id;
+        );
+        var id = begun.Id;
+        attempts.AreClaimsTaken = begun.TakesWrites;
         T result;
         try
         {
-            var transaction = new LocalTransaction(node, id, cancellationToken) { Isolation = isolation };
+            var transaction = new LocalTransaction(node, id, attempts, cancellationToken) { Isolation = isolation };
             result = await transaction._calls.RunAsync(() => work(transaction), cancellationToken);
         }
         catch
@@ -168,6 +180,7 @@ public sealed class LocalTransaction
     private async Task<ReadResult> FetchAsync(string keyspace, string key)
     {
         var bytes = KeyText.Encode(key);
+        _attempts.Note((keyspace, key), isWritten: false);
         var result = await _node.RunAsync(
             () => _node.Transactions.ReadAsync(_id, keyspace, bytes, _node.Timeout, _cancellation),
             _cancellation
@@ -191,6 +204,7 @@ public sealed class LocalTransaction
             ArgumentNullException.ThrowIfNull(keyspace);
             return encode();
         });
+        _attempts.Note((keyspace.Name, key), isWritten: true);
         return _calls.WriteAsync(keyspace.Name, key, () => SendAsync(keyspace.Name, write));
     }
 

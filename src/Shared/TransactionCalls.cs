@@ -154,7 +154,8 @@ internal sealed class TransactionCalls(Func<string, Exception> ended)
             return _hasReturned && exception is not OperationCanceledException;
     }
 
-    private void Fail(Exception exception)
+    /// <summary>Keeps the transaction from committing.</summary>
+    public void Fail(Exception exception)
     {
         lock (_gate)
         {

@@ -56,6 +56,19 @@ public sealed class BundleTests : IDisposable
     }
 
     [Fact]
+    public async Task Transactions_travel_in_bundles_once_a_begin_has_allowed_it()
+    {
+        await _client.TransactAsync(txn => txn.PutAsync(_keys, _key, "1"), null, Ending);
+        var read = await _client.TransactAsync(txn => txn.GetAsync(_keys, _key), null, Ending);
+        await Assert.ThrowsAsync<FormatException>(() =>
+            _client.TransactAsync(_ => throw new FormatException(), null, Ending)
+        );
+
+        Assert.Equal("1", read!.Value.Text);
+        Assert.Equal([false, true, true, true, true, true, true], Shared);
+    }
+
+    [Fact]
     public async Task Conditions_expiries_sessions_and_failures_stay_with_their_calls()
     {
         var session = new Session();

@@ -25,6 +25,31 @@ public sealed class LocalDatabaseTests(UserSilo silo) : IClassFixture<UserSilo>
         );
     }
 
+    /// <summary>Without claims they would run several times as often. A stall can let a few claims lapse.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Transactions_of_a_busy_key_queue(bool namesKey)
+    {
+        const int Count = 24;
+        var (key, runs) = ($"busy/{namesKey}", 0);
+
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Count)
+                .Select(_ => silo.Db.TransactAsync(namesKey ? [("default", key)] : [], CountAsync, null, Token))
+        );
+
+        Assert.Equal(Count, (await _numbers.GetAsync(key, Token))!.Value);
+        Assert.InRange(runs, Count, (namesKey ? 2 : 3) * Count);
+
+        async Task CountAsync(LocalTransaction txn)
+        {
+            Interlocked.Increment(ref runs);
+            await txn.PutAsync(_numbers, key, ((await txn.GetAsync(_numbers, key))?.Value ?? 0) + 1);
+        }
+    }
+
     [Fact]
     public async Task A_failure_reaches_the_caller_of_the_grain_with_its_outcome()
     {

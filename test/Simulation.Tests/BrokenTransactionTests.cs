@@ -11,7 +11,8 @@ public sealed class BrokenTransactionTests
     /// Noticed by Engine.Tests. Two who wait for each other do so for three seconds, then both give up: nothing is
     /// wrong with what they did. Nobody here is late by more than the time for which the abort at the anchor is
     /// remembered, so the deadline is never what stops him. Read-only transactions of the simulator do not ask the
-    /// other nodes for their clocks. A request of recovery is too rarely later than a forgotten commit.
+    /// other nodes for their clocks. A request of recovery is too rarely later than a forgotten commit. The others
+    /// have scripts in BusyKeyTests and QueueingTests.
     /// </summary>
     private static readonly string[] NotHere =
     [
@@ -19,6 +20,11 @@ public sealed class BrokenTransactionTests
         nameof(TransactionFaults.NoDeadline),
         nameof(CoordinatorFaults.TrustOwnClock),
         nameof(TransactionFaults.TrustLateAbort),
+        nameof(TransactionFaults.FreeAfterFullDisk),
+        nameof(CoordinatorFaults.StampOnlyAtAnchor),
+        nameof(TransactionFaults.NeverLapse),
+        nameof(TransactionFaults.ReadBelowEarlierIntent),
+        nameof(TransactionFaults.ReadPastPrepare),
     ];
 
     [LongTheory]
@@ -43,6 +49,10 @@ public sealed class BrokenTransactionTests
     [InlineData(nameof(CoordinatorFaults.AssumePrepared), nameof(Scenario.None), 4)]
     [InlineData(nameof(TransactionFaults.HistoryPastIntent), nameof(Scenario.None), 1)]
     [InlineData(nameof(TransactionFaults.DieForDecided), nameof(Scenario.ClocksApart), 9)]
+    [InlineData(nameof(TransactionFaults.FreeWithoutOverlay), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.TrustClaim), nameof(Scenario.ClocksApart), 1)]
+    [InlineData(nameof(CoordinatorFaults.CommitAfterRefusal), nameof(Scenario.ClocksApart), 5)]
+    [InlineData(nameof(CoordinatorFaults.RefuseRepeatedWrites), nameof(Scenario.ClocksApart), 1)]
     public void An_error_is_noticed(string error, string scenario, int seed)
     {
         using var made = DeliberateErrors.Make(

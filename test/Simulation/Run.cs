@@ -210,7 +210,7 @@ internal static class Run
     /// </summary>
     private static bool HasIntents(SimulatedCluster cluster) =>
         !cluster.Data.Ranges.All(range =>
-            range.Director.Serving is { } leader
+            range.Director.Serving is { Claims.Count: 0 } leader
             && leader.Configuration.Members.All(member =>
                 cluster.Find(range.Id, member)
                     is { Replica: { IsLoaded: true, Transactions: { Prepared.Count: 0, Unsettled.Count: 0 } } }

@@ -25,6 +25,8 @@ internal sealed class BundleApi(
     Operations operations,
     KeysApi keys,
     TransactApi transact,
+    TransactionsApi transactions,
+    TransactionKeysApi transactionKeys,
     ILogger<ProblemMiddleware> logger
 )
 {
@@ -37,6 +39,16 @@ internal sealed class BundleApi(
         logger
     );
     private readonly ProblemMiddleware _transact = new(operations.Endpoint("transact", transact.PostAsync), logger);
+    private readonly ProblemMiddleware _begin = new(operations.Endpoint("txn_begin", transactions.BeginAsync), logger);
+    private readonly ProblemMiddleware _read = new(operations.Endpoint("txn_get", transactionKeys.GetAsync), logger);
+    private readonly ProblemMiddleware _commit = new(
+        operations.Endpoint("txn_commit", transactions.CommitAsync),
+        logger
+    );
+    private readonly ProblemMiddleware _rollback = new(
+        operations.Endpoint("txn_rollback", transactions.RollbackAsync),
+        logger
+    );
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -49,7 +61,7 @@ internal sealed class BundleApi(
             .WithSummary("Send independent requests together")
             .WithDescription(
                 $"For client libraries. Runs at most {BundlePart.MaxCount} requests for single keys or for "
-                    + "/v1/transact at once, each with its own headers and its own answer."
+                    + "transactions at once, each with its own headers and its own answer."
             )
             .WithBody($"The requests; at most {BundlePart.MaxBytes} bytes.", new ContentDoc(BundlePart.MediaType))
             .WithAnswer(
@@ -92,14 +104,15 @@ internal sealed class BundleApi(
         {
             if (!isPaid && Caller.Of(request.Context)?.TakeFromRate() is { } limited)
                 await ProblemMapper.WriteAsync(request.Context, limited);
-            else if (FindHandler(request.Head) is { } handler)
+            else if ((FindHandler(request.Head) ?? FindOfTransaction(request)) is { } handler)
                 await handler.InvokeAsync(request.Context);
             else
                 await ProblemMapper.WriteAsync(
                     request.Context,
                     Failure.NotApplied(
                         ErrorCode.RouteNotFound,
-                        "A bundle takes only GET, PUT and DELETE of a key, and POST /v1/transact."
+                        "A bundle takes only GET, PUT and DELETE of a key, POST /v1/transact, "
+                            + "and the begin, gets, commit and rollback of a transaction."
                     )
                 );
             // The status of an aborted request says nothing about its outcome.
@@ -122,6 +135,24 @@ internal sealed class BundleApi(
             ("POST", _) when RawTarget.Parse(request.RawTarget).Path is "/v1/transact" => _transact,
             _ => null,
         };
+
+    /// <remarks>These handlers also check that the API key has begun the transaction.</remarks>
+    private ProblemMiddleware? FindOfTransaction(BundledRequest request)
+    {
+        switch (request.Head.Method, request.Head.RawTarget)
+        {
+            case ("GET", var raw) when KeyTarget.TryParse(raw, out var target) && target.Root == KeyRoot.Transaction:
+                return _read;
+            case ("POST", "/v1/txn"):
+                return _begin;
+            case ("POST", var raw)
+                when raw.Split('/') is ["", "v1", "txn", var id, ("commit" or "rollback") and var verb]:
+                request.Context.Request.RouteValues[TransactionRequest.IdParameter] = id;
+                return verb == "commit" ? _commit : _rollback;
+            default:
+                return null;
+        }
+    }
 
     private static async Task WriteAsync(HttpContext context, ChannelReader<BundledRequest> answered, int left)
     {

@@ -19,7 +19,10 @@ internal sealed class TransactApi(ITransactionStore transactions, ApiOptions opt
         var key = IdempotencyKey.Read(context);
         var bytes = await JsonBody.ReadBytesAsync(context, options.MaxRequestBytes);
         var body = JsonBody.Parse(bytes, TransactionJson.Default.TransactBody);
-        var asked = _binder.Bind(body, RequestHash.Stamp(key, "POST /v1/transact", "", bytes));
+        var asked = _binder.Bind(body, RequestHash.Stamp(key, "POST /v1/transact", "", bytes)) with
+        {
+            RepeatsExactly = true,
+        };
         if (Caller.Of(context) is { } caller)
         {
             caller.Require(asked);

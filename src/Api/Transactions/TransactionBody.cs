@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using GrainDb.Api.Keys;
 using GrainDb.Api.Requests;
 using GrainDb.Interfaces.Transactions;
 
@@ -25,6 +26,25 @@ public sealed record TransactionBody
             + "The node rolls it back earlier if it gets no request for 15s."
     )]
     public string? Timeout { get; init; }
+
+    [Description(
+        "Busy keys for which it queues, for at most 2s, before it takes its snapshot. Only the first 16 count. "
+            + "Empty: it gets a conflict if it writes a key for which others queue, and will claim that next time."
+    )]
+    public List<TransactionClaim?>? Claim { get; init; }
+}
+
+/// <summary>A key to queue for. One that the caller cannot write is ignored.</summary>
+public sealed record TransactionClaim : KeyOperand;
+
+/// <summary>The body of <c>POST /v1/txn/{id}/commit</c>.</summary>
+public sealed record CommitBody
+{
+    [Description(
+        "Last puts and deletes of distinct keys, without leases, if the begin has answered takesWrites. "
+            + "One that is refused aborts the transaction. A repeated commit must have the same ones."
+    )]
+    public List<TransactWriteBody?>? Writes { get; set; }
 }
 
 /// <summary>The body of routes that need none: an empty object, or nothing.</summary>

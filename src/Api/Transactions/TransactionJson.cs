@@ -11,4 +11,7 @@ namespace GrainDb.Api.Transactions;
 [JsonSerializable(typeof(TransactionBody))]
 [JsonSerializable(typeof(TransactBody))]
 [JsonSerializable(typeof(EmptyBody))]
+[JsonSerializable(typeof(CommitBody))]
+[JsonSerializable(typeof(OpenTransaction))]
+[JsonSerializable(typeof(CommittedTransaction))]
 internal sealed partial class TransactionJson : JsonSerializerContext;

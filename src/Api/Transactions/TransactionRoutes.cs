@@ -94,7 +94,7 @@ internal static class TransactionRoutes
             .WithSummary("Commit a transaction")
             .WithDescription("Commits all writes at one timestamp, or none. A repeated request gets the same answer.")
             .WithHeader(KeyRequest.SessionHeader, "The session's token.")
-            .WithJsonBody(typeof(EmptyBody), required: false)
+            .WithJsonBody(typeof(CommitBody), required: false)
             .WithAnswer(
                 StatusCodes.Status200OK,
                 "The transaction is committed and durable.",
@@ -109,6 +109,12 @@ internal static class TransactionRoutes
                 .. Open,
                 ErrorCode.VersionMismatch,
                 ErrorCode.KeyspaceNotFound,
+                ErrorCode.Forbidden,
+                ErrorCode.InvalidKey,
+                ErrorCode.KeyTooLarge,
+                ErrorCode.ValueTooLarge,
+                ErrorCode.UnsupportedForFamily,
+                ErrorCode.SnapshotTooOld,
                 ErrorCode.MemoryFull,
                 ErrorCode.Corruption,
             ]);

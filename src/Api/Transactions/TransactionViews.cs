@@ -16,9 +16,28 @@ public sealed record OpenTransaction(
     [property: Description("When the node rolls it back if it has not ended, RFC 3339.")] string ExpiresAt
 )
 {
+    [Description("Of a begin: true if all nodes take claims, writes with a commit, and transactions in bundles.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? TakesWrites { get; init; }
+
+    [Description("Of a begin: the claimed keys that have a small value without an expiry. They count as read.")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ClaimedValue>? Claimed { get; init; }
+
     internal static OpenTransaction Of(TransactionBegun begun) =>
-        new(begun.Id.ToString(), begun.ReadTimestamp.ToString(), Requests.Rfc3339.Format(begun.ExpiresAt));
+        new(begun.Id.ToString(), begun.ReadTimestamp.ToString(), Requests.Rfc3339.Format(begun.ExpiresAt))
+        {
+            TakesWrites = begun.TakesWrites ? true : null,
+        };
 }
+
+/// <summary>The value of a claimed key in the transaction's snapshot.</summary>
+public sealed record ClaimedValue(
+    [property: Description("The key's place in claim, from 0.")] int Index,
+    string Version,
+    string ContentType,
+    [property: Description("The value as base64url.")] string Value64
+);
 
 /// <summary>The status of a transaction.</summary>
 /// <param name="Id">Its id.</param>

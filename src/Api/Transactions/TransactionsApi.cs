@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using GrainDb.Api.Access;
 using GrainDb.Api.Idempotency;
 using GrainDb.Api.Keys;
@@ -16,6 +18,8 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
 {
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
 
+    private readonly TransactBinder _binder = new(options.MaxValueBytes, time);
+
     public async ValueTask<Failure?> BeginAsync(HttpContext context)
     {
         var request = TransactionRequest.Read(
@@ -27,11 +31,13 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             TransactionJson.Default.TransactionBody,
             options.MaxRequestBytes
         ) ?? new TransactionBody();
+        var claim = new RequestedClaim(body, Caller.Of(context));
         var begun = await transactions.BeginAsync(
             Bind(body) with
             {
                 Owner = Caller.Of(context)?.Key.Id,
                 Seen = request.Session,
+                Claim = claim.Keys,
             },
             request.Timeout,
             context.RequestAborted
@@ -40,7 +46,8 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             return begun.Failure;
         context.Response.StatusCode = StatusCodes.Status201Created;
         context.Response.Headers.Location = $"/v1/txn/{begun.Id}";
-        await context.Response.WriteAsJsonAsync(OpenTransaction.Of(begun), context.RequestAborted);
+        var open = await claim.AnswerAsync(transactions, begun, request.Timeout / 4); // the claim had at most half
+        await AnswerAsync(context, open, TransactionJson.Default.OpenTransaction);
         return null;
     }
 
@@ -67,11 +74,12 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
     {
         var request = TransactionRequest.Read(context, refuseIdempotency: null);
         var key = IdempotencyKey.Read(context);
-        await RequireNoBodyAsync(context);
+        var writes = await ReadWritesAsync(context, request);
         var stamp = RequestHash.Stamp(key, "POST /v1/txn/commit", request.Transaction.ToString());
-        var result = await transactions.CommitAsync(
+        var result = await transactions.WriteAndCommitAsync(
             request.Transaction,
             Caller.Of(context)?.Key.Id,
+            writes,
             stamp,
             request.Timeout,
             context.RequestAborted
@@ -79,9 +87,10 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
         if (result.Failure is not null)
             return result.Failure;
         KeyHeaders.SetCommitted(context.Response.Headers, result.CommitTimestamp, result.IsRepeated, request.Session);
-        await context.Response.WriteAsJsonAsync(
-            new CommittedTransaction(result.CommitTimestamp.ToString()),
-            context.RequestAborted
+        await AnswerAsync(
+            context,
+            new(result.CommitTimestamp.ToString()),
+            TransactionJson.Default.CommittedTransaction
         );
         return null;
     }
@@ -111,6 +120,53 @@ internal sealed class TransactionsApi(ITransactionStore transactions, ApiOptions
             return alive.Failure;
         await context.Response.WriteAsJsonAsync(OpenTransaction.Of(alive), context.RequestAborted);
         return null;
+    }
+
+    /// <summary>Reads the writes of a commit. If one is refused, the transaction must not commit without it.</summary>
+    private async ValueTask<IReadOnlyList<TransactWrite>> ReadWritesAsync(
+        HttpContext context,
+        TransactionRequest request
+    )
+    {
+        var body = await JsonBody.ReadOptionalAsync(
+            context,
+            TransactionJson.Default.CommitBody,
+            options.MaxRequestBytes
+        );
+        if (body?.Writes is not [_, ..])
+            return [];
+        var caller = Caller.Of(context);
+        try
+        {
+            var asked = _binder.Bind(new() { Writes = body.Writes }, idempotency: null);
+            caller?.Require(asked);
+            return (caller?.Sign(asked) ?? asked).Writes;
+        }
+        catch (GrainDbException refused)
+        {
+            var end = await transactions.RollbackAsync(
+                request.Transaction,
+                caller?.Key.Id,
+                request.Timeout,
+                context.RequestAborted
+            );
+            if (end is null || refused.Failure.Code == ErrorCode.Forbidden)
+                throw;
+
+            // An earlier request has committed it, perhaps at a node with other limits. This one gets its answer.
+#pragma warning disable MA0054 // The outcome goes before the refusal.
+            return end.Outcome == Outcome.Applied ? [] : throw new GrainDbException(end);
+#pragma warning restore MA0054
+        }
+    }
+
+    /// <summary>With its length, so that it leaves in one piece.</summary>
+    private static async ValueTask AnswerAsync<T>(HttpContext context, T answer, JsonTypeInfo<T> type)
+    {
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(answer, type);
+        context.Response.ContentType = "application/json; charset=utf-8";
+        context.Response.ContentLength = bytes.Length;
+        await context.Response.BodyWriter.WriteAsync(bytes, context.RequestAborted);
     }
 
     /// <summary>Refuses bodies with members, because the route would ignore them.</summary>

@@ -30,6 +30,7 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
     private Bundle? _forming;
     private int _calls;
     private int _underWay;
+    private bool _isUrgent;
     private long _pausedUntil = long.MinValue;
 
     public Bundler(string address, HttpClient http, TimeProvider time)
@@ -48,10 +49,13 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
     public void Leave() => Interlocked.Decrement(ref _calls);
 
     /// <inheritdoc cref="Bundle.AddAsync"/>
-    public Task<Answer?> SendAsync(BundlePart request, CancellationToken cancellationToken)
+    public Task<Answer?> SendAsync(BundlePart request, bool isUrgent, CancellationToken cancellationToken)
     {
         lock (_lock)
         {
+            if (isUrgent && !_isUrgent)
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            _isUrgent |= isUrgent;
             if (_forming?.HasRoomFor(request) == true)
                 return _forming.AddAsync(request, cancellationToken);
             if (_forming is { } full)
@@ -77,9 +81,9 @@ internal sealed class Bundler : IThreadPoolWorkItem, IDisposable
         Bundle bundle;
         lock (_lock)
         {
-            if (_forming is null || _underWay >= mostUnderWay)
+            if (_forming is null || (_underWay >= mostUnderWay && !_isUrgent))
                 return;
-            (bundle, _forming) = (_forming, null);
+            (bundle, _forming, _isUrgent) = (_forming, null, false);
             _underWay++;
         }
         _ = RunAsync(bundle);

@@ -44,6 +44,15 @@ internal sealed class Call
     /// <summary>Whether it may share a request with other calls.</summary>
     public bool MayShare { get; set; }
 
+    /// <summary>Where its first attempt goes if that endpoint works; null for the usual choice.</summary>
+    public Endpoints.Endpoint? Preferred { get; set; }
+
+    /// <summary>Where its last attempt went.</summary>
+    public Endpoints.Endpoint? SentTo { get; set; }
+
+    /// <summary>Whether other transactions wait for it. Its bundle then waits for no other.</summary>
+    public bool IsUrgent { get; set; }
+
     public ReadOnlyMemory<byte>? Body { get; init; }
 
     public string? MediaType { get; init; }
@@ -144,7 +153,7 @@ internal sealed class Call
         return this;
     }
 
-    /// <summary>Marks a request that a bundle takes: one for a single key, or a whole transaction.</summary>
+    /// <summary>Marks a request that a bundle takes: one for a single key, or of a transaction.</summary>
     public Call Shareable(QualifiedKey? leaderOf = null)
     {
         (MayShare, LeaderOf) = (!(Body?.Length > Bundler.MaxCallBytes), leaderOf);

@@ -33,7 +33,11 @@ internal static partial class RequestKeys
         // Callers turn a missing key into a result.
         if (failure.Keys.Count > 0 || failure.Code == Failure.KeyNotFound || !ErrorText.IsAboutKey(failure.Code))
             return failure;
-        var found = call is { Path: "/v1/transact", Body: { } body } ? InBody(body, failure.Detail) : InPath(call.Path);
+        var found = call
+            is ({ Path: "/v1/transact" } or { IsInTransaction: true, IsWrite: true })
+                and { Body: { } body }
+            ? InBody(body, failure.Detail)
+            : InPath(call.Path);
         return found is { } key ? failure with { Keys = [key] } : failure;
     }
 

@@ -46,6 +46,8 @@ internal sealed class Transport : IDisposable
     /// <summary>Null if the client goes to no leaders.</summary>
     public Leaders? Leaders => _leaders;
 
+    public TransactionHints Transactions { get; } = new();
+
     public int EndpointCount => _endpoints.Count;
 
     /// <summary>Cancelled when the client is disposed.</summary>
@@ -104,7 +106,7 @@ internal sealed class Transport : IDisposable
         {
             // An unanswered attempt may lie in a node that hangs, and run much later: ask for the full guarantee.
             var limit = RetryRules.LimitAttempt(left, _endpoints.Count > 1);
-            var endpoint = Choose(attempts == 1 ? range?.Leader : null);
+            var endpoint = call.SentTo = attempts == 1 ? ChooseFirst(call, range?.Leader) : Choose();
             var answer = await TryAsync(endpoint, call, limit, isUnknown ? null : Timeout, cancellationToken);
             range?.Learn(answer);
             if (answer.Failure is not { } failure)
@@ -128,7 +130,7 @@ internal sealed class Transport : IDisposable
 
     /// <summary>Sends a request once.</summary>
     public Task<Answer> TryAsync(Call call, TimeSpan limit, CancellationToken cancellationToken) =>
-        TryAsync(Choose(), call, limit, repeatsFor: null, cancellationToken);
+        TryAsync(ChooseFirst(call, leader: null), call, limit, repeatsFor: null, cancellationToken);
 
     /// <summary>Sends a GET once to each endpoint. All have ended within the limit.</summary>
     public IEnumerable<Task<(string Address, Answer Answer)>> AskEach(
@@ -168,7 +170,7 @@ internal sealed class Transport : IDisposable
                 && call.ToPart(limit, repeatsFor) is { Length: <= Bundler.MaxCallBytes } part
             )
             {
-                answer = await bundler.SendAsync(part, ending.Token);
+                answer = await bundler.SendAsync(part, call.IsUrgent, ending.Token);
                 call.MayShare = answer != Answer.LeftOut;
             }
             if (answer is null || (answer == Answer.LeftOut && !call.IsWrite))
@@ -263,6 +265,9 @@ internal sealed class Transport : IDisposable
     public static bool IsNoAnswer(Exception exception, CancellationToken cancellationToken) =>
         exception is HttpRequestException or IOException or SocketException
         || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested);
+
+    private Endpoints.Endpoint ChooseFirst(Call call, Endpoints.Endpoint? leader) =>
+        call.Preferred is { Rest.Ticks: 0 } preferred ? preferred : Choose(leader);
 
     private Endpoints.Endpoint Choose(Endpoints.Endpoint? leader = null)
     {

@@ -63,7 +63,15 @@ internal sealed record SiblingsDocument(List<RowDocument> Siblings);
 internal sealed record DataTypeDocument(string Type, JsonElement Value, string Context);
 
 /// <summary>An open interactive transaction.</summary>
-internal sealed record OpenTransaction(string Id, string ReadTimestamp);
+internal sealed record OpenTransaction(
+    string Id,
+    string ReadTimestamp,
+    bool TakesWrites = false,
+    List<ClaimedValue>? Claimed = null
+);
+
+/// <summary>The value of a claimed key, by its place in the claim.</summary>
+internal sealed record ClaimedValue(int Index, string Version, string ContentType, string Value64);
 
 /// <summary>The answer to a transaction in one request.</summary>
 internal sealed record TransactDocument(

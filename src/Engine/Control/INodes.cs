@@ -98,6 +98,10 @@ internal interface INodes
         bool fences
     );
 
+    Task<bool> CoordinatesAsync(string node, TransactionId transaction);
+
+    Task<object?> AskCoordinatorAsync(string node, CoordinatorCall call, TimeSpan timeout);
+
     Task<NodeReport> ReportAsync(string node);
 
     Task<ReplicaSize[]> MeasureAsync(string node);

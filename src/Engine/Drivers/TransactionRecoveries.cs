@@ -9,7 +9,7 @@ namespace GrainDb.Engine.Drivers;
 internal sealed class TransactionRecoveries(
     RecoveryReports reports,
     TransactionRecovery recovery,
-    ICoordinators coordinators,
+    Coordinators coordinators,
     TimeProvider time,
     ILogger<TransactionRecoveries> logger
 ) : BackgroundLoop(time, logger)

@@ -23,6 +23,7 @@ internal static class LetterSizes
             RangeCommit commit => Of(commit.Work) + Of(commit.Found),
             RangeTransact transact => Of(transact.Request),
             Resolution[] resolutions => (long)resolutions.Length * ItemBytes,
+            RangeClaim claim => (claim.Keys.Length + 1L) * ItemBytes,
             RangeDecide => ItemBytes,
             _ => null,
         };

@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Outcomes;
 internal sealed class RecoveryWorkers(
     RecoveryReports reports,
     TransactionRecovery recovery,
-    ICoordinators coordinators,
+    Coordinators coordinators,
     ILogger logger
 )
 {

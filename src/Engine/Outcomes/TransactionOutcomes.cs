@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Outcomes;
 /// the same answer. If it is lost, the ranges tell (<see cref="TransactionSearch"/>).
 /// </summary>
 internal sealed class TransactionOutcomes(
-    ICoordinators coordinators,
+    Coordinators coordinators,
     TransactionSearch search,
     INodes nodes,
     ICatalog catalog,
@@ -22,9 +22,18 @@ internal sealed class TransactionOutcomes(
     /// <summary>Before a coordinator that did not answer is asked again.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
+    public Task<CommitResult> CommitAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => CommitAsync(transaction, apiKeyId, [], idempotency, timeout, cancellationToken);
+
     public async Task<CommitResult> CommitAsync(
         TransactionId transaction,
         string? apiKeyId,
+        TransactWrite[] writes,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
@@ -38,7 +47,11 @@ internal sealed class TransactionOutcomes(
         var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time; it may be committed");
         while (true)
         {
-            var call = coordinators.CommitAsync(transaction, idempotency, budget, cancellationToken);
+            var call = coordinators.AskAsync<CommitResult>(
+                new(transaction, CoordinatorVerb.Commit) { Writes = writes, Idempotency = idempotency },
+                budget,
+                cancellationToken
+            );
             var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: Lost(transaction));
             if (result.Failure is not { Code: ErrorCode.TransactionNotFound or ErrorCode.OutcomeUnknown } failure)
                 return fence.Confirm(result);
@@ -78,7 +91,11 @@ internal sealed class TransactionOutcomes(
         var unanswered = UnknownOf(transaction, "the transaction's node did not answer in time");
         while (true)
         {
-            var call = coordinators.RollbackAsync(transaction, budget, cancellationToken);
+            var call = coordinators.AskAsync<Failure?>(
+                new(transaction, CoordinatorVerb.Rollback),
+                budget,
+                cancellationToken
+            );
             var failure = await AnswerOfAsync(transaction, call, unanswered, ifSilent: Lost(transaction));
             if (
                 failure is { Code: ErrorCode.OutcomeUnknown }
@@ -103,27 +120,26 @@ internal sealed class TransactionOutcomes(
         }
     }
 
-    /// <summary>Waits for a call to the coordinator that has no effect.</summary>
-    public async Task<T> ReadAsync<T>(TransactionId transaction, Task<T> call)
+    /// <summary>Makes a call to the coordinator that has no effect.</summary>
+    public async Task<T> ReadAsync<T>(CoordinatorCall read, TimeSpan timeout, CancellationToken cancellationToken)
         where T : IFailable<T>
     {
+        var transaction = read.Transaction;
+        var call = coordinators.AskAsync<T>(read, new(time, timeout), cancellationToken);
         var unanswered = Failure.NotApplied(ErrorCode.Unavailable, "the transaction's node did not answer in time");
         var result = await AnswerOfAsync(transaction, call, unanswered, ifSilent: unanswered);
         return IsExpired(transaction, result.Failure) ? T.Failed(Over(transaction)) : result;
     }
 
     /// <summary>
-    /// Waits for a call that gives the coordinator a write. One without an answer has no effect if the coordinator is
+    /// Makes a call that gives the coordinator a write. One without an answer has no effect if the coordinator is
     /// lost.
     /// </summary>
-    public async Task<T> WriteAsync<T>(
-        TransactionId transaction,
-        Task<T> call,
-        TimeBudget budget,
-        CancellationToken cancellationToken
-    )
+    public async Task<T> WriteAsync<T>(CoordinatorCall write, TimeSpan timeout, CancellationToken cancellationToken)
         where T : IFailable<T>?
     {
+        var (transaction, budget) = (write.Transaction, new TimeBudget(time, timeout));
+        var call = coordinators.AskAsync<T>(write, budget, cancellationToken);
         var unanswered = UnknownOf(
             transaction,
             "the transaction's node did not answer in time; the write may have been taken"

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
@@ -41,6 +42,31 @@ internal sealed class TransactionRegions(INodes nodes, ICatalog catalog)
     /// </summary>
     public string? OriginOf(TransactionId id) =>
         catalog.Current?.Regions.ElementAtOrDefault(TransactionOrigin.PlaceOf(id) ?? 0);
+
+    /// <summary>Whether no node answers of the region that began a transaction.</summary>
+    public bool IsCutOff(TransactionId id) =>
+        nodes.Health.IsAnyCutOff
+        && nodes.HasLinkedRegions
+        && OriginOf(id) is { } region
+        && nodes.Health.Nodes.Values.Any(node => node.CutOffRegion == region);
+
+    /// <summary>
+    /// The first range of the key's keyspace that has the same home as the key. So a claim needs no other region than
+    /// its keys do.
+    /// </summary>
+    public RangeId? QueueOf(ConflictKey key)
+    {
+        if (catalog.Current is not { } snapshot || snapshot.FindActive(key.Keyspace) is not { } map)
+            return null;
+        if (snapshot.Regions.Count < 2)
+            return map.Ranges[0].Id;
+        var own = snapshot.RuleOf(map.Find(map.RoutingKeyOf(key.Key).Span));
+        return map
+            .Ranges.First(range =>
+                snapshot.RuleOf(range) is var rule && (rule?.Home, rule?.Survive) == (own?.Home, own?.Survive)
+            )
+            .Id;
+    }
 
     private byte? OwnPlace()
     {

@@ -24,7 +24,7 @@ namespace GrainDb.Engine.Outcomes;
 internal sealed class TransactionSearch(
     ICatalog catalog,
     INodes nodes,
-    ICoordinators coordinators,
+    Coordinators coordinators,
     Elections elections,
     HybridLogicalClock clock,
     TimeProvider time
@@ -89,7 +89,7 @@ internal sealed class TransactionSearch(
     }
 
     /// <summary>
-    /// The outcome of one whose client uses it, and whose coordinator is lost: an activation answered that it did not
+    /// The outcome of one whose client uses it, and whose coordinator is lost: no node that is up did
     /// begin the transaction, or only a silent node may have it. It is given up at once, whatever its age, and a
     /// coordinator that returns cannot commit it. What stands prepared is being decided, and is waited for.
     /// </summary>
@@ -303,7 +303,11 @@ internal sealed class TransactionSearch(
     {
         try
         {
-            var view = await coordinators.FindAsync(transaction, new TimeBudget(time, timeout), cancellationToken);
+            var view = await coordinators.AskAsync<TransactionView?>(
+                new(transaction, CoordinatorVerb.Find),
+                new TimeBudget(time, timeout),
+                cancellationToken
+            );
             return new(HasAnswered: true, view, IsSilent: false);
         }
         catch (Exception exception) when (nodes.IsCallFailure(exception))

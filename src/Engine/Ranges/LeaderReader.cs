@@ -67,6 +67,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         ArgumentNullException.ThrowIfNull(request);
         var deadline = leadership.IntentDeadline();
         FetchedAnswers? fetched = null;
+        Timestamp? arrived = null;
         while (true)
         {
             Task ready;
@@ -76,18 +77,24 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             {
                 if (fetched is null)
                     leadership.Requests.Count(request.Key);
-                if (TryChooseSnapshot(request.AsOf, out var at, out ready) is { } failure)
+                if (TryChooseSnapshot(request.AsOf, out var at, out ready, request.Key) is { } failure)
                     return ReadResult.Failed(failure);
                 if (!BelongsHere(request))
                     return ReadResult.Failed(leadership.Moved());
-                if (
-                    ready.IsCompleted
-                    && FindWriter(request, at) is { } writer
-                    && unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay
-                )
-                    return ReadResult.Failed(inTheWay);
+                arrived ??= _replica.Clock.Last;
+                if (ready.IsCompleted && FindWriter(request, at) is { } writer)
+                {
+                    // A busy key always has an intent. One that came after this get was not acknowledged before it.
+                    if (writer.Prepared > arrived || (request.AsOf.IsZero && TransactionFaults.ReadBelowEarlierIntent))
+                        at = at < writer.Prepared ? at : writer.Prepared.Previous;
+                    else if (FindDecided(request) is { } decided)
+                        result = decided;
+                    else if (unfinished.BeginWait(writer, deadline, out ready) is { } inTheWay)
+                        return ReadResult.Failed(inTheWay);
+                }
+
                 if (ready.IsCompleted)
-                    result = TryGet(request, at, fetched, out missing);
+                    result ??= TryGet(request, at, fetched, out missing);
             }
 
             if (missing is not null && await _replica.FetchAsync(fetched ??= new(), [missing]) is { } unread)
@@ -194,6 +201,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         var deadline = leadership.IntentDeadline();
         var versions = new List<MvccVersion>();
         Timestamp threshold;
+        Timestamp? arrived = null;
         ValueTask<Failure?> walking;
         while (true)
         {
@@ -204,8 +212,13 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 if (Check(request) is { } refused)
                     return HistoryResult.Failed(refused);
 
-                // The intent's transaction may be acknowledged already.
-                if (FindIntent(request.Key, upTo) is not { } writer || TransactionFaults.HistoryPastIntent)
+                // An intent from before this request may be acknowledged already.
+                arrived ??= _replica.Clock.Last;
+                if (
+                    FindIntent(request.Key, upTo) is not { } writer
+                    || writer.Prepared > arrived
+                    || TransactionFaults.HistoryPastIntent
+                )
                 {
                     threshold = _replica.Store.GcThreshold;
                     walking = _replica.WalkAsync(all =>
@@ -329,9 +342,14 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
     /// <summary>
     /// Chooses the timestamp to read. Afterwards no new commit can get a timestamp at or below <paramref name="at"/>.
-    /// <paramref name="ready"/> completes when none is being committed either.
+    /// <paramref name="ready"/> completes when none is being committed either, or none of <paramref name="key"/>.
     /// </summary>
-    private Failure? TryChooseSnapshot(Timestamp asOf, out Timestamp at, out Task ready)
+    private Failure? TryChooseSnapshot(
+        Timestamp asOf,
+        out Timestamp at,
+        out Task ready,
+        ReadOnlyMemory<byte> key = default
+    )
     {
         at = asOf;
         ready = Task.CompletedTask;
@@ -347,9 +365,36 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return RangeFailures.TooOld(asOf, _replica.Store);
         if (!TransactionFaults.NoWatermark && !_replica.Clock.TryReceive(asOf))
             return RangeFailures.Invalid($"{asOf} is too far ahead of this node's clock");
-        if (IsPending(asOf))
+        if (IsPending(asOf) && (key.IsEmpty || proposals.MayChange(key)))
             ready = proposals.WhenCommitted();
         return null;
+    }
+
+    /// <summary>
+    /// Returns the value of an intent whose commit within the snapshot is enqueued; otherwise null. The key has no
+    /// newer version, so none is uncertain.
+    /// </summary>
+    private ReadResult? FindDecided(RangeRead request)
+    {
+        if (
+            !proposals.Overlay.TryGet(request.Key, out var entry)
+            || entry is not { IsDecided: true, IsTombstone: false, ExpiresAt.IsZero: true }
+            || entry.Timestamp > request.AsOf
+        )
+            return null;
+        NoteReader(request.Reader, request.AsOf);
+        return new()
+        {
+            Found = true,
+            Version = entry.Timestamp,
+            ContentType = entry.Write.ContentType,
+            Value = request.OmitsValue ? default : entry.Write.Value,
+            LeaseDigest = entry.Write.LeaseDigest,
+            ExpiresAt = entry.ExpiresAt,
+            ReadTimestamp = request.AsOf,
+            ServedBy = _servedBy,
+            Clock = request.Reader is null ? Timestamp.Zero : _replica.Clock.Last,
+        };
     }
 
     private bool BelongsHere(RangeRead request) =>

@@ -293,7 +293,10 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
             if (attempted.Blocked is not { } blocked)
                 return await attempted.Answer;
-            await (attempted.Then?.Invoke() ?? blocked);
+
+            // Waiters go on in the thread that wakes them, and so in their order. One that returned to its grain's
+            // scheduler would lose a busy key every time. Only the simulator has a synchronization context.
+            await (attempted.Then?.Invoke() ?? blocked).ConfigureAwait(SynchronizationContext.Current is not null);
         }
     }
 

@@ -7,6 +7,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Ranges;
@@ -48,6 +49,12 @@ internal sealed class ProposalQueue(Leadership leadership)
     private Lsn _lastLsn;
     private Timestamp _lastTimestamp;
 
+    // The number of pending records whose keys are unknown here, such as imports.
+    private int _opaque;
+
+    // Applied intents whose decision is pending.
+    private readonly Dictionary<TransactionId, PreparedTransaction> _freed = [];
+
     // The payload of the record that is about to be proposed. The log copies it.
     private ArrayBufferWriter<byte> _payload = new();
 
@@ -73,6 +80,28 @@ internal sealed class ProposalQueue(Leadership leadership)
 
     /// <summary>The timestamp of the oldest pending record; null if there is none. All others are above it.</summary>
     public Timestamp? OldestRecord => _records > 0 ? _pending.Peek().Timestamp : null;
+
+    /// <summary>Whether a pending record may give a key a new intent, or a version that is not final.</summary>
+    public bool MayChange(ReadOnlyMemory<byte> key) =>
+        _opaque > 0
+        || (Ahead.Prepared.WriterOf(key) is not null && !TransactionFaults.ReadPastPrepare)
+        || (Overlay.TryGet(key, out var entry) && !entry.IsDecided);
+
+    /// <summary>
+    /// Frees the keys of an applied prepare whose decision has just been proposed. Whatever builds on that follows it
+    /// in the log, and is taken back with it.
+    /// </summary>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="commit">Zero for an abort. The clock must be above it.</param>
+    public void Free(PreparedTransaction transaction, Timestamp commit)
+    {
+        foreach (var write in commit.IsZero || TransactionFaults.FreeWithoutOverlay ? [] : transaction.Writes)
+            Overlay.Decide(write, commit);
+        _freed[transaction.Id] = transaction;
+    }
+
+    /// <summary>Whether the intents and locks of a transaction no longer stand in the way of writes.</summary>
+    public bool IsFreed(TransactionId transaction) => _freed.ContainsKey(transaction);
 
     /// <summary>Adds a record to the next batch.</summary>
     /// <param name="type">The type (<see cref="RangeRecordType"/>).</param>
@@ -130,6 +159,7 @@ internal sealed class ProposalQueue(Leadership leadership)
 
             _pending.Enqueue(proposal);
             _records++;
+            _opaque += IsOpaque(proposal) ? 1 : 0;
             _repetitions += logged.IsRepetition ? 1 : 0;
             _lastLsn = lsn;
             _lastTimestamp = timestamp;
@@ -236,6 +266,7 @@ internal sealed class ProposalQueue(Leadership leadership)
             }
 
             _records--; // after Apply: if that throws, half of the record may be applied, and reads must stay below it
+            _opaque -= IsOpaque(applied) ? 1 : 0;
             _repetitions -= applied.Logged.IsRepetition ? 1 : 0;
             _replica.ProposedBytes -= applied.CountedBytes;
         }
@@ -259,7 +290,9 @@ internal sealed class ProposalQueue(Leadership leadership)
         _replica.ProposedBytes -= all.Sum(proposal => (long)proposal.CountedBytes);
         _replica.CountMemory();
         _pending.Clear();
-        (_records, _repetitions) = (0, 0);
+        (_records, _repetitions, _opaque) = (0, 0, 0);
+        if (!TransactionFaults.FreeAfterFullDisk)
+            _freed.Clear();
         Overlay.Clear();
         Ahead.Clear();
         return all;
@@ -275,13 +308,24 @@ internal sealed class ProposalQueue(Leadership leadership)
     private async Task<WriteResult> ConfirmAsync(WriteResult result) =>
         await leadership.ConfirmEpochAsync() is { } unconfirmed ? WriteResult.Failed(unconfirmed) : result;
 
+    private static bool IsOpaque(Proposal proposal) =>
+        proposal.Transactional is { } record
+            ? record.Type is not (RangeRecordType.Prepare or RangeRecordType.Resolve or RangeRecordType.Commit)
+            : proposal.Writes is null;
+
     private static bool IsLive(bool tombstone, Timestamp expiresAt, Timestamp at) =>
         !tombstone && (expiresAt.IsZero || expiresAt > at);
 
     private void Apply(Proposal proposal)
     {
         foreach (var write in proposal.Writes ?? [])
-            Overlay.Applied(write, proposal.Timestamp);
+            Overlay.Applied(write.Key, proposal.Timestamp);
+        foreach (var resolution in proposal.Transactional?.Resolutions ?? [])
+        {
+            foreach (var write in _freed.Remove(resolution.Transaction, out var freed) ? freed.Writes : [])
+                Overlay.Applied(write.Key, resolution.CommitTimestamp);
+        }
+
         if (proposal.Transactional is { } ahead)
             Ahead.Applied(ahead);
         if (proposal.Lsn <= _replica.AppliedLsn)

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
@@ -83,6 +84,7 @@ public sealed partial class RangeLeader
         _transactions = new TransactionParticipant(_leadership, _proposals, _checks, _unfinished, Decisions, _room);
         _writes = new PlainWrites(_leadership, _proposals, _transactions);
         _writeNow = WriteNowAsync;
+        Claims = new KeyQueue(options.Time, () => IsStopped);
         Changes = new RangeChangeFeed(_leadership, _proposals);
         Retention = new VersionRetention(_leadership, _proposals, _reader, Changes);
         Candidate = new Candidate(options.Node, options.Nonce);
@@ -212,6 +214,16 @@ public sealed partial class RangeLeader
 
     /// <inheritdoc/>
     public ValueTask<RangeDecision> FindLastCommitAsync() => Decisions.FindLastCommitAsync();
+
+    /// <summary>The claims that have their queue at this leader.</summary>
+    internal KeyQueue Claims { get; }
+
+    /// <inheritdoc/>
+    public ValueTask<ClaimResult> ClaimAsync(RangeClaim request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        return Claims.AnswerAsync(request);
+    }
 
     /// <summary>Answers for the indexer that runs beside this leader; null if none does.</summary>
     internal Func<IndexCatchUp, ValueTask<IndexProgress>>? Indexer { get; set; }

@@ -43,7 +43,7 @@ internal sealed class ResolutionWaiters(int maxCount)
     {
         if (!_waiters.Remove(transaction, out var waiters))
             return;
-        into.AddRange(waiters);
+        into.AddRange(waiters.OrderBy(waiter => waiter.Until));
         Count -= waiters.Count;
     }
 

@@ -199,9 +199,11 @@ internal sealed class TransactEvaluation(RangeDescriptor descriptor, KeyspacePar
             Increments = increments,
             Existed = FindExisted(part.Request, state),
         };
-        if (stamp is not null)
+
+        // The stamp of a prepare has its answer already: a pointer to the anchor.
+        if (stamp is not null && others is not null)
         {
-            var whole = new Findings(others!);
+            var whole = new Findings(others);
             whole.Add(part, found);
             if (!TransactAnswer.TryEncode(whole.Result, part.Request.StoresDetails, out var answer))
                 return null;

@@ -34,6 +34,12 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
         IEnumerable<ReadOnlyMemory<byte>> written,
         IEnumerable<ReadOnlyMemory<byte>> read,
         IEnumerable<RoutingInterval> intervals
+    ) => IntentsAndLocks(written, read, intervals).Where(obstacle => !proposals.IsFreed(obstacle.Holder.Id));
+
+    private IEnumerable<Obstacle> IntentsAndLocks(
+        IEnumerable<ReadOnlyMemory<byte>> written,
+        IEnumerable<ReadOnlyMemory<byte>> read,
+        IEnumerable<RoutingInterval> intervals
     )
     {
         foreach (var table in (IntentTable[])[replica.Transactions.Prepared, proposals.Ahead.Prepared])

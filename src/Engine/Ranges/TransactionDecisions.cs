@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -81,7 +82,16 @@ public sealed class TransactionDecisions
                     $"{resolutions.Length} decisions in one request; the limit is {ResolveCodec.MaxDecisions}"
                 )
             );
-        return _leadership.RunAsync(_ => Resolve(resolutions));
+
+        // So the records of those who waited share a flush with the decisions.
+        ValueTask<Failure?> logged;
+        using (SharedWork.Gather())
+        {
+            logged = _leadership.RunAsync(_ => Resolve(resolutions));
+            _unfinished.WakeFor(resolutions);
+        }
+
+        return logged;
     }
 
     /// <summary>See <see cref="IKeyRange.DecideAsync"/>.</summary>
@@ -370,6 +380,15 @@ public sealed class TransactionDecisions
         )
             return new(WriteResult.Failed(_proposals.RefusalReason()));
         _ahead.AddResolve(resolutions, proposal);
+        foreach (var resolution in resolutions)
+        {
+            if (
+                resolution is { IsSettled: false, IsFence: false }
+                && State.Prepared.Find(resolution.Transaction) is { } prepared
+            )
+                _proposals.Free(prepared, resolution.CommitTimestamp);
+        }
+
         return new(proposal.Task);
     }
 

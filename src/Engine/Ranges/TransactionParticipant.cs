@@ -64,7 +64,10 @@ internal sealed class TransactionParticipant(
                 return new(PrepareResult.Failed(refused));
         }
 
-        var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished);
+        var rule = new WaitDie(request.Work, leadership, _ahead, _conflicts, unfinished)
+        {
+            HasNothingToLose = request is { Work.Part: not null, Participants.Length: 2 },
+        };
         return leadership.RunAsync(timeout => Prepare(request, rule, timeout), () => QueriesOf(request.Work));
     }
 
@@ -265,7 +268,7 @@ internal sealed class TransactionParticipant(
             Attempted<PrepareResult>.Once(
                 logged,
                 failure => PrepareResult.Failed(WithTransaction(failure, work.Transaction)),
-                result => evaluated with { PrepareTimestamp = result.Version }
+                result => evaluated with { PrepareTimestamp = result.Version, HasWaited = rule.HasMet }
             );
     }
 

@@ -144,6 +144,19 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
         return woken;
     }
 
+    /// <summary>Wakes the requests that wait for decisions which have just arrived. Call it without the gate.</summary>
+    public void WakeFor(Resolution[] resolutions)
+    {
+        var woken = new List<TaskCompletionSource>();
+        lock (_replica.Gate)
+        {
+            foreach (var resolution in _waiters.Count > 0 ? resolutions : [])
+                _waiters.TakeFor(resolution.Transaction, woken);
+        }
+
+        Wake(woken);
+    }
+
     /// <summary>Wakes all waiting requests, because the decision may never come.</summary>
     public void WakeAll()
     {

@@ -23,8 +23,22 @@ internal sealed class WaitDie(
     UnfinishedTransactions unfinished
 )
 {
+    /// <summary>
+    /// How long a part without a snapshot waits for anybody, since it can build on the holder's commit. A deadlock
+    /// lasts as long.
+    /// </summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(50);
+
+    private Task? _patience;
+
     // The transaction that its anchor has called undecided since the request arrived. Written between two attempts.
     private TransactionId _undecided;
+
+    /// <summary>Whether the transaction has no snapshot, and holds no key anywhere. It may wait for anybody.</summary>
+    public bool HasNothingToLose { get; init; }
+
+    /// <summary>Whether the request has met another transaction.</summary>
+    public bool HasMet { get; private set; }
 
     /// <summary>Returns the refusal, or the event that the next attempt must wait for. Requires the gate.</summary>
     public Attempted<T> Meet<T>(long timeout)
@@ -36,6 +50,17 @@ internal sealed class WaitDie(
         // A conflict would make the client try again at once.
         if (holders.Select(unfinished.CheckReachable).FirstOrDefault(failure => failure is not null) is { } cutOff)
             return T.Failed(cutOff);
+        HasMet = true;
+        if (HasNothingToLose && !leadership.IsOver(timeout))
+            return unfinished.WaitFor<T>(holders[0], timeout);
+        if (
+            work.Part is not null
+            && !leadership.IsOver(timeout)
+            && !(_patience ??= Task.Delay(Patience, leadership.Options.Time)).IsCompleted
+        )
+            return unfinished.BeginWait(holders[0], timeout, out var freed) is { } full
+                ? T.Failed(full)
+                : Attempted<T>.After(Task.WhenAny(freed, _patience));
         var older = holders.FindAll(holder => holder.Id < work.Transaction && ahead.FindResolve(holder.Id) is null);
         var younger = leadership.IsOver(timeout) ? holders.Find(holder => work.Transaction < holder.Id) : null;
         if ((older.Find(IsConcurrent) ?? younger) is { } concurrent)

@@ -52,6 +52,9 @@ internal abstract class LeaderOperations : IKeyRange
     public ValueTask<RangeDecision> FindLastCommitAsync() =>
         AskAsync(0, static (leader, _) => leader.FindLastCommitAsync());
 
+    public ValueTask<ClaimResult> ClaimAsync(RangeClaim request) =>
+        AskAsync(request, static (leader, asked) => leader.ClaimAsync(asked));
+
     public ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) =>
         AskAsync(request, static (leader, asked) => leader.CatchUpAsync(asked));
 

@@ -39,5 +39,15 @@ internal static class TransactionFaults
         // Every older transaction's intent refuses a transaction, also if it is decided.
         DieForDecided = new(),
         // A range reports an abort although it may have forgotten the commit before it.
-        TrustLateAbort = new();
+        TrustLateAbort = new(),
+        // An enqueued commit frees its keys, and later requests do not see its writes.
+        FreeWithoutOverlay = new(),
+        // Keys stay free although a full disk has taken their decision back.
+        FreeAfterFullDisk = new(),
+        // A snapshot's get does not wait for a pending prepare of its key.
+        ReadPastPrepare = new(),
+        // A get of the present reads below an intent that was there before it.
+        ReadBelowEarlierIntent = new(),
+        // A claim stays until its holder releases it.
+        NeverLapse = new();
 }

@@ -78,4 +78,28 @@ internal sealed record CommitOutcome
             CommitTimestamp = CommitTimestamp,
             IsRepeated = Repeated is not null,
         };
+
+    public TransactionView ToView(TransactionId id) => new(id, Status, CommitTimestamp, Failure?.Detail);
+
+    /// <summary>Returns why a transaction in this state takes no more reads and writes; null if it does.</summary>
+    public Failure? ToRefusal(TransactionId id) =>
+        Status switch
+        {
+            TransactionStatus.Active => null,
+            TransactionStatus.Aborted => Failure,
+            TransactionStatus.Committed => Failure.NotApplied(
+                ErrorCode.TransactionExpired,
+                $"transaction {id} is committed"
+            ),
+            _ => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {id} is being committed"),
+        };
+
+    /// <summary>Returns the answer to a rollback that comes after a commit.</summary>
+    public static Failure? OfRollback(TransactionId id, CommitResult commit) =>
+        commit.Failure switch
+        {
+            null => new Failure(ErrorCode.TransactionExpired, Outcome.Applied, $"transaction {id} is committed"),
+            { Outcome: Outcome.NotApplied } => null,
+            var failure => failure,
+        };
 }

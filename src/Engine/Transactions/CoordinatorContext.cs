@@ -104,6 +104,18 @@ public sealed record CoordinatorContext
     /// </summary>
     internal Func<string, IKeyspaceRoutes?> EvaluatingRoutesOf { get; init; } = static _ => null;
 
+    internal Contention Contention { get; init; } = new();
+
+    /// <summary>Whether no node of 0.4.0 is left, which knows neither claims nor pointers to answers.</summary>
+    internal Func<bool> AreAllNodesNew { get; init; } = static () => false;
+
+    /// <summary>The range whose leader queues the claims with this smallest key; null for none.</summary>
+    internal Func<ConflictKey, RangeId?> QueueOf { get; init; } = static _ => null;
+
+    /// <summary>Sends a claim or a release once. The task may fail, or take long.</summary>
+    internal Func<RangeId, RangeClaim, Task<ClaimResult>> AskQueue { get; init; } =
+        static (_, _) => Task.FromResult(new ClaimResult());
+
     internal TimeBudget Budget(TimeSpan timeout) => new(Time, timeout);
 
     /// <summary>Returns a random number in [0, 1) for <see cref="Backoff"/>.</summary>

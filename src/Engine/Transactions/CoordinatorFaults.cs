@@ -30,5 +30,13 @@ internal static class CoordinatorFaults
         // A range evaluates checks and reads without locking their keys.
         EvaluateWithoutLock = new(),
         // A read-only transaction, or a scan of several pages, uses its own node's clock for its snapshot.
-        TrustOwnClock = new();
+        TrustOwnClock = new(),
+        // The commit of a claim's holder ignores the changes since its snapshot.
+        TrustClaim = new(),
+        // A commit goes on after one of the writes that it brought was refused.
+        CommitAfterRefusal = new(),
+        // A repeated commit gets the refusal of its writes instead of the first outcome.
+        RefuseRepeatedWrites = new(),
+        // An anchor that was chosen for its busy keys is the only range that stores the idempotency key.
+        StampOnlyAtAnchor = new();
 }

@@ -54,16 +54,32 @@ internal sealed class DistributedCommit
     /// <param name="transaction">The transaction.</param>
     /// <param name="participants">The participants. At least one of them writes.</param>
     /// <param name="findings">Gets what the ranges beside the anchor evaluate; null if they evaluate nothing.</param>
+    /// <param name="anchor">One of the participants; null for <see cref="UsualAnchor"/>.</param>
     public DistributedCommit(
         CoordinatorContext context,
         TransactionId transaction,
         IReadOnlyList<CommitParticipant> participants,
-        Findings? findings
+        Findings? findings,
+        CommitParticipant? anchor = null
     )
     {
         _findings = findings;
         (_context, _transaction, _deadline) = (context, transaction, TransactionDeadline.Of(transaction));
-        _anchor = participants
+        _anchor = anchor ?? UsualAnchor(context, participants);
+        _others = [.. participants.Where(participant => participant != _anchor)];
+        _otherRanges = [.. _others.Select(other => other.Range)];
+    }
+
+    public CommitParticipant Anchor => _anchor;
+
+    /// <summary>Whether others probably wait for its keys. Only then is its decision worth a call of its own.</summary>
+    public bool IsAwaited { get; set; }
+
+    public static CommitParticipant UsualAnchor(
+        CoordinatorContext context,
+        IReadOnlyList<CommitParticipant> participants
+    ) =>
+        participants
             .Where(participant => participant.Work.Writes.Length > 0)
             .MaxBy(writer =>
                 (
@@ -73,11 +89,6 @@ internal sealed class DistributedCommit
                     context.IsLedHere(writer.Range)
                 )
             )!;
-        _others = [.. participants.Where(participant => participant != _anchor)];
-        _otherRanges = [.. _others.Select(other => other.Range)];
-    }
-
-    public CommitParticipant Anchor => _anchor;
 
     /// <summary>
     /// Whether nothing was committed because the only range was split, so that the same id may be committed after its
@@ -205,7 +216,15 @@ internal sealed class DistributedCommit
             );
         else if (outcome.Status == TransactionStatus.Aborted)
             await AbandonAsync(_otherRanges);
+        if (outcome.Status == TransactionStatus.Committed)
+            HurryIfAwaited();
         return outcome;
+    }
+
+    private void HurryIfAwaited()
+    {
+        foreach (var range in IsAwaited ? _otherRanges : [])
+            _context.Resolutions.Hurry(range);
     }
 
     /// <summary>
@@ -297,6 +316,7 @@ internal sealed class DistributedCommit
             var preparing = left is [var only] ? only : await Task.WhenAny(left);
             left.Remove(preparing);
             var (participant, answer, mayHold) = await preparing;
+            IsAwaited |= answer.HasWaited;
             if (!mayHold)
                 mayHoldIntents.Remove(participant.Range);
             if (answer.Repeated is { } repeated)
@@ -354,6 +374,7 @@ internal sealed class DistributedCommit
         if (cutOff.Length > 0)
             _ = _context.Resolutions.ResolveAsync(abort, cutOff);
         var resolving = _context.Resolutions.ResolveAsync(abort, [.. mayHoldIntents.Except(cutOff)]);
+        HurryIfAwaited();
         if (
             await Task.WhenAny(resolving, Task.Delay(AbortTimeout, _context.Time)) != resolving
             || !await resolving

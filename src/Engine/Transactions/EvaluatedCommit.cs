@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
@@ -19,6 +20,7 @@ internal static class EvaluatedCommit
         TransactRequest request,
         TransactionId id,
         TimeBudget budget,
+        CancellationToken cancellationToken,
         [NotNullWhen(true)] out Task<TransactResult>? result
     )
     {
@@ -27,15 +29,119 @@ internal static class EvaluatedCommit
             return false;
 
         // Only the anchor knows the whole answer, so it must be the range that stores it.
-        var findings = new Findings(request);
-        var commit = new DistributedCommit(context, id, parts, findings);
-        if (request.Idempotency is null || commit.Anchor.Work.Idempotency is not null)
-            result = RunAsync(context, commit, findings, budget);
+        var usual = DistributedCommit.UsualAnchor(context, parts);
+        if (request.Idempotency is null || usual.Work.Idempotency is not null)
+            result = QueueAsync(context, request, parts, Array.IndexOf(parts, usual), budget, cancellationToken);
         return result is not null;
+    }
+
+    /// <summary>Makes the busiest range the anchor, and claims the written keys if one of them is busy.</summary>
+    private static async Task<TransactResult> QueueAsync(
+        CoordinatorContext context,
+        TransactRequest request,
+        CommitParticipant[] parts,
+        int usual,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var (contention, writes) = (context.Contention, WritesOf(request, parts));
+        var busiest = contention.Enter(writes, parts[usual].Range);
+        try
+        {
+            var anchor = Array.FindIndex(parts, part => part.Range == busiest);
+            if (anchor != usual && !TryMoveAnchor(context, request, ref parts[usual], ref parts[anchor]))
+                anchor = usual;
+
+            // An anchor locks nothing, so its keys are shared.
+            using var claim = Array.Exists(writes, write => contention.IsBusy(write.Hash, context.Time))
+                ? await Claim.TakeAsync(
+                    context,
+                    writes.Select(write => (write.Name, write.Range == parts[anchor].Range)),
+                    budget,
+                    cancellationToken
+                )
+                : null;
+            var hasWaited = claim is { HasWaited: true };
+            for (var i = 0; hasWaited && i < parts.Length; i++)
+                parts[i] = parts[i] with { Work = parts[i].Work with { ReadTimestamp = context.Clock.Now() } };
+            var findings = new Findings(request);
+            var commit = new DistributedCommit(context, parts[anchor].Work.Transaction, parts, findings, parts[anchor])
+            {
+                IsAwaited = claim is not null,
+            };
+            var result = await RunAsync(context, request, commit, findings, budget);
+            foreach (var write in hasWaited || result.Failure is { Conflict: ConflictReason.Undecided } ? writes : [])
+                contention.MarkBusy(write.Hash, context.Time);
+            if (
+                anchor == usual
+                || result.Failure is not { Code: ErrorCode.Overloaded, Outcome: Outcome.NotApplied } full
+            )
+                return result;
+
+            // It may have no room for the answers of all other ranges. The next attempt has the usual anchor.
+            contention.Avoid(busiest, context.Time);
+            return TransactResult.Failed(
+                Failure.NotApplied(ErrorCode.TransactionConflict, full.Detail) with
+                {
+                    Conflict = ConflictReason.Aborted,
+                }
+            );
+        }
+        finally
+        {
+            contention.Leave(writes);
+        }
+    }
+
+    /// <summary>Returns as many writes as a claim can have, range by range.</summary>
+    private static Contention.Write[] WritesOf(TransactRequest request, CommitParticipant[] parts)
+    {
+        var writes = new Contention.Write[Math.Min(request.Writes.Count, TransactionLimits.MaxClaimedKeys)];
+        var next = 0;
+        foreach (var part in parts)
+        {
+            foreach (var place in part.Work.Part!.WritePlaces)
+            {
+                if (place >= writes.Length)
+                    break;
+                var name = new ConflictKey(part.Keyspace.Name, request.Writes[place].Write.Key);
+                writes[next++] = new(part.Range, name, Claim.HashOf(name));
+            }
+        }
+
+        return writes;
+    }
+
+    /// <summary>Repetitions still ask the usual range, so that one gets a pointer to the answer.</summary>
+    private static bool TryMoveAnchor(
+        CoordinatorContext context,
+        TransactRequest request,
+        ref CommitParticipant usual,
+        ref CommitParticipant anchor
+    )
+    {
+        if (
+            context.AnchorRank(anchor.Range) < context.AnchorRank(usual.Range)
+            || context.Contention.IsAvoided(anchor.Range, context.Time)
+        )
+            return false;
+        if (request.Idempotency is not { } stamp)
+            return true;
+        if (!request.RepeatsExactly || context.MayWriteSystem || !context.AreAllNodesNew())
+            return false;
+        var pointer = AnswerPointer.To(anchor.Work);
+        var (atUsual, atAnchor) = CoordinatorFaults.StampOnlyAtAnchor
+            ? (null, stamp)
+            : (stamp with { Answer = pointer.Encode() }, pointer.AtAnchor(stamp));
+        usual = usual with { Work = usual.Work with { Idempotency = atUsual } };
+        anchor = anchor with { Work = anchor.Work with { Idempotency = atAnchor } };
+        return true;
     }
 
     private static async Task<TransactResult> RunAsync(
         CoordinatorContext context,
+        TransactRequest request,
         DistributedCommit commit,
         Findings findings,
         TimeBudget budget
@@ -47,7 +153,7 @@ internal static class EvaluatedCommit
         if (outcome.Failure is { } failure)
             return TransactResult.Failed(failure);
         if (outcome.Repeated is { } repeated)
-            return RepeatedAnswers.OfTransaction(repeated, id);
+            return await StampLookup.AnswerOfAsync(context, request, repeated, id, budget);
         if (
             (outcome.Found ?? await RecallAsync(context, commit.Anchor, outcome.CommitTimestamp, budget))
             is not { } found

@@ -17,4 +17,7 @@ public interface IResolutions
     /// message is lost, the anchor sends the decisions again.
     /// </summary>
     void Settle(TransactionId transaction, RangeId anchor);
+
+    /// <summary>Sends a range its decisions without waiting for earlier calls, because its keys are busy.</summary>
+    void Hurry(RangeId range) { }
 }

@@ -80,7 +80,7 @@ public sealed class OneRequestTransaction
         var budget = _context.Budget(timeout);
         var began = _context.Clock.Now();
         HashSet<TransactionId>? used = null;
-        var (needsSnapshot, hasLostSnapshot) = (false, false);
+        var (needsSnapshot, hasLost, hasLostSnapshot) = (false, false, false);
         for (var failed = 1; ; failed++)
         {
             // Each attempt needs a new id, because the previous one is decided. But it keeps the age of the first
@@ -91,7 +91,8 @@ public sealed class OneRequestTransaction
                 transaction = _context.NewId(began, _request.Owner);
             } while (_request.Owner is not null && !(used ??= []).Add(transaction));
             var evaluating =
-                !needsSnapshot && EvaluatedCommit.TryBegin(_context, _request, transaction, budget, out var begun)
+                !needsSnapshot
+                && EvaluatedCommit.TryBegin(_context, _request, transaction, budget, cancellationToken, out var begun)
                     ? begun
                     : null;
 
@@ -102,7 +103,7 @@ public sealed class OneRequestTransaction
                     : failed > AttemptsWithoutClocks || !_context.AreClocksRemote();
             var result = await (
                 evaluating?.WaitAsync(cancellationToken)
-                ?? AttemptAsync(transaction, settles, budget, cancellationToken)
+                ?? QueueAsync(transaction, hasLost, settles, budget, cancellationToken)
             );
 
             // A check that fails goes before a refusal of the writes, and only a snapshot can tell. After that
@@ -117,6 +118,7 @@ public sealed class OneRequestTransaction
                 );
             if (needsSnapshot)
                 continue;
+            hasLost |= evaluating is null;
             hasLostSnapshot |= result.Failure is { Conflict: ConflictReason.Snapshot };
             result = await StampLookup.PreferOriginalAsync(_context, _request, result, budget, cancellationToken);
             if (
@@ -130,6 +132,20 @@ public sealed class OneRequestTransaction
             if (!await budget.TryPauseAsync(Pauses.After(failed, _context.Jitter()), cancellationToken))
                 return result;
         }
+    }
+
+    /// <summary>Claims the written keys for an attempt with a snapshot, if such an attempt has lost before.</summary>
+    private async Task<TransactResult> QueueAsync(
+        TransactionId id,
+        bool hasLost,
+        bool settles,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var written = _request.Writes.Select(write => (new ConflictKey(write.Keyspace, write.Write.Key), false));
+        using var claim = hasLost ? await Claim.TakeAsync(_context, written, budget, cancellationToken) : null;
+        return await AttemptAsync(id, settles, budget, cancellationToken);
     }
 
     private async Task<TransactResult> AttemptAsync(
@@ -231,7 +247,7 @@ public sealed class OneRequestTransaction
         if (result.Failure is { } failure)
             return TransactResult.Failed(failure);
         if (transaction.Repeated is { } repeated)
-            return RepeatedAnswers.OfTransaction(repeated, transaction.Id);
+            return await StampLookup.AnswerOfAsync(_context, _request, repeated, transaction.Id, budget);
         return results with
         {
             Committed = true,

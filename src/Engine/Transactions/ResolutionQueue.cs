@@ -11,6 +11,7 @@ namespace GrainDb.Engine.Transactions;
 /// it, repeated until the range confirms them. Notices about settled commits are collected for a moment, so that an
 /// anchor needs only one record for many. If the node dies, recovery and the anchors send the decisions again.
 /// Thread-safe. The queue works where <paramref name="schedule"/> runs it, never on the caller's thread.
+/// <see cref="Hurry"/> adds calls beside that one.
 /// </summary>
 /// <param name="send">
 /// Sends decisions to a range. Null means that the range has them durably or was deleted. Does not throw.
@@ -26,6 +27,9 @@ public sealed class ResolutionQueue(
     /// <summary>The most decisions of one call.</summary>
     private const int MaxPerCall = 256;
 
+    /// <summary>The most calls to one range at a time.</summary>
+    private const int MaxCalls = 8;
+
     /// <summary>The most settled commits of one call.</summary>
     private const int MaxSettledPerCall = ResolveCodec.MaxDecisions;
 
@@ -37,7 +41,7 @@ public sealed class ResolutionQueue(
     private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<Destination, Dictionary<TransactionId, Waiting>> _ranges = [];
+    private readonly Dictionary<Destination, Lane> _ranges = [];
     private int _waiting;
     private bool _isStopped;
 
@@ -71,6 +75,24 @@ public sealed class ResolutionQueue(
     public void Settle(TransactionId transaction, RangeId anchor) =>
         _ = EnqueueAsync(new Destination(anchor, IsForSettled: true), new Resolution(transaction, Resolution.Settled));
 
+    /// <inheritdoc/>
+    public void Hurry(RangeId range)
+    {
+        var destination = new Destination(range, IsForSettled: false);
+        Lane? queue;
+        lock (_gate)
+        {
+            if (!_ranges.TryGetValue(destination, out queue) || queue.IsDue)
+                return;
+            queue.IsDue = true;
+            if (queue.Senders == MaxCalls)
+                return;
+            queue.Senders++;
+        }
+
+        schedule(() => _ = DrainAsync(destination, queue));
+    }
+
     /// <summary>Gives up all unconfirmed decisions, because the node stops.</summary>
     public void Stop()
     {
@@ -100,7 +122,7 @@ public sealed class ResolutionQueue(
     private Task<bool> EnqueueAsync(Destination destination, Resolution resolution)
     {
         Waiting waiting;
-        Dictionary<TransactionId, Waiting>? queue;
+        Lane? queue;
         bool isIdle;
         lock (_gate)
         {
@@ -114,7 +136,7 @@ public sealed class ResolutionQueue(
             isIdle = queue is null;
             if (queue is null)
                 _ranges.Add(destination, queue = []);
-            queue.Add(resolution.Transaction, waiting = new Waiting(resolution, new TaskCompletionSource<bool>()));
+            queue.Add(resolution.Transaction, waiting = new Waiting(resolution));
         }
 
         if (isIdle)
@@ -122,29 +144,21 @@ public sealed class ResolutionQueue(
         return waiting.Confirmed.Task;
     }
 
-    private async Task DrainAsync(Destination destination, Dictionary<TransactionId, Waiting> queue)
+    private async Task DrainAsync(Destination destination, Lane queue)
     {
         var failed = 0;
         while (true)
         {
             if (destination.IsForSettled)
                 await Task.Delay(SettleDelay, time);
-            Waiting[] batch;
-            lock (_gate)
-            {
-                if (_isStopped)
-                    return;
-                batch = [.. queue.Values.Take(destination.IsForSettled ? MaxSettledPerCall : MaxPerCall)];
-                if (batch.Length == 0)
-                {
-                    _ranges.Remove(destination);
-                    return;
-                }
-            }
-
+            var batch = TakeBatch(destination, queue);
+            if (batch.Length == 0)
+                return;
             if (await send(destination.Range, [.. batch.Select(waiting => waiting.Resolution)]) is not null)
             {
                 await Task.Delay(Pauses.After(++failed), time);
+                lock (_gate)
+                    Array.ForEach(batch, waiting => waiting.IsSent = false);
                 continue;
             }
 
@@ -166,8 +180,40 @@ public sealed class ResolutionQueue(
         }
     }
 
+    /// <summary>Returns nothing if the sender must end. The last sender ends only when nothing is left.</summary>
+    private Waiting[] TakeBatch(Destination destination, Lane queue)
+    {
+        lock (_gate)
+        {
+            var most = destination.IsForSettled ? MaxSettledPerCall : MaxPerCall;
+            Waiting[] batch =
+                _isStopped || queue is { Senders: > 1, IsDue: false }
+                    ? []
+                    : [.. queue.Values.Where(waiting => !waiting.IsSent).Take(most)];
+            Array.ForEach(batch, waiting => waiting.IsSent = true);
+            queue.IsDue = false;
+            if (batch.Length == 0 && --queue.Senders == 0)
+                _ranges.Remove(destination);
+            return batch;
+        }
+    }
+
     /// <summary>Identifies the messages that are sent together.</summary>
     private readonly record struct Destination(RangeId Range, bool IsForSettled);
 
-    private readonly record struct Waiting(Resolution Resolution, TaskCompletionSource<bool> Confirmed);
+    /// <summary>The unconfirmed decisions for one destination.</summary>
+    private sealed class Lane : Dictionary<TransactionId, Waiting>
+    {
+        public int Senders { get; set; } = 1;
+
+        /// <summary>Whether the next sender that is free makes a call, although others are under way.</summary>
+        public bool IsDue { get; set; } = true;
+    }
+
+    private sealed class Waiting(Resolution resolution)
+    {
+        public Resolution Resolution => resolution;
+        public TaskCompletionSource<bool> Confirmed { get; } = new();
+        public bool IsSent { get; set; }
+    }
 }

@@ -14,6 +14,8 @@ namespace GrainDb.Engine.Transactions;
 /// </summary>
 internal static class StampLookup
 {
+    private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(250));
+
     /// <summary>
     /// Returns the request's original answer if it has one, and otherwise <paramref name="result"/>. Without an answer
     /// of the range, the client must try again.
@@ -39,7 +41,8 @@ internal static class StampLookup
         var id = context.NewId(context.Clock.Now(), request.Owner);
         return await AskAsync(context, request, id, budget).WaitAsync(cancellationToken) switch
         {
-            { Repeated: { } repeated } => RepeatedAnswers.OfTransaction(repeated, id),
+            { Repeated: { } repeated } => await AnswerOfAsync(context, request, repeated, id, budget)
+                .WaitAsync(cancellationToken),
 
             // A leader of 0.4.0 validates the key, but only after it has found no stamp.
             { Failure: null or { Code: ErrorCode.TransactionConflict, Conflict: ConflictReason.Changed } } => result,
@@ -52,6 +55,43 @@ internal static class StampLookup
                 )
             ),
         };
+    }
+
+    /// <summary>Returns a stored answer. If that is an <see cref="AnswerPointer"/>, it asks the anchor.</summary>
+    public static async Task<TransactResult> AnswerOfAsync(
+        CoordinatorContext context,
+        TransactRequest request,
+        IdempotencyRecord stored,
+        TransactionId id,
+        TimeBudget budget
+    )
+    {
+        if (AnswerPointer.Decode(stored.Answer.Span) is not { } pointer)
+            return RepeatedAnswers.OfTransaction(stored, id);
+        var question = request with
+        {
+            Writes = [request.Writes[pointer.Write]],
+            Idempotency = pointer.AtAnchor(request.Idempotency!),
+        };
+        for (var failed = 1; ; failed++)
+        {
+            var found = await AskAsync(context, question, context.NewId(context.Clock.Now(), request.Owner), budget);
+            if (found.Repeated is { } whole)
+                return RepeatedAnswers.OfTransaction(whole, id);
+            if (found.Failure is not { } failure)
+                return TransactResult.Failed(RepeatedAnswers.Dropped(stored));
+            if (await budget.TryPauseAsync(Pauses.After(failed, context.Jitter())))
+                continue;
+
+            // With this outcome clients ask again.
+            var detail = $"the request took effect at {stored.Version}; repeat it for its answer: {failure.Detail}";
+            return TransactResult.Failed(
+                Failure.Unknown(ErrorCode.OutcomeUnknown, detail) with
+                {
+                    Transaction = pointer.Transaction,
+                }
+            );
+        }
     }
 
     private static async Task<RangeCommitResult> AskAsync(

@@ -5,6 +5,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
+using GrainDb.Shared;
 
 namespace GrainDb.Engine.Transactions;
 
@@ -20,7 +21,15 @@ public sealed partial class TransactionCoordinator
     /// </param>
     /// <param name="timeout">The time for the commit.</param>
     /// <param name="cancellationToken">Ends the waiting. The commit continues.</param>
-    public async Task<CommitResult> CommitAsync(
+    public Task<CommitResult> CommitAsync(
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => CommitAsync([], idempotency, timeout, cancellationToken);
+
+    /// <summary>The same after some last writes. One that is refused aborts. A repeated call ignores them.</summary>
+    internal async Task<CommitResult> CommitAsync(
+        TransactWrite[] writes,
         IdempotencyStamp? idempotency,
         TimeSpan timeout,
         CancellationToken cancellationToken
@@ -42,7 +51,7 @@ public sealed partial class TransactionCoordinator
         }
 
         if (isFirst)
-            _ = RunAsync(commit, idempotency, timeout);
+            _ = RunAsync(commit, writes, idempotency, timeout);
         return await AwaitAsync(commit.Task, timeout, cancellationToken);
     }
 
@@ -65,6 +74,7 @@ public sealed partial class TransactionCoordinator
     /// <summary>An exception here is a bug. The outcome is then unknown.</summary>
     private async Task RunAsync(
         TaskCompletionSource<CommitResult> commit,
+        TransactWrite[] writes,
         IdempotencyStamp? idempotency,
         TimeSpan timeout
     )
@@ -74,7 +84,11 @@ public sealed partial class TransactionCoordinator
         try
         {
             var budget = _context.Budget(timeout);
-            if (_writes.Count == 0)
+            if ((await AcceptAllAsync(writes, budget) ?? FindClaimed()) is { } refused)
+            {
+                outcome = CommitOutcome.Aborted(refused);
+            }
+            else if (_writes.Count == 0)
             {
                 outcome = CommitOutcome.Committed(ReadTimestamp);
             }
@@ -89,7 +103,7 @@ public sealed partial class TransactionCoordinator
                         ? await PlanAsync(reads, idempotency, budget)
                         : ([], lost);
                     deciding = failure is null
-                        ? new DistributedCommit(_context, Id, participants, findings: null)
+                        ? new DistributedCommit(_context, Id, participants, findings: null) { IsAwaited = HasClaim }
                         : null;
                     outcome = deciding is null ? CommitOutcome.Aborted(failure!) : await deciding.RunAsync(budget);
                 } while (deciding?.MayDivideAnew(outcome) == true && !budget.IsOver);
@@ -106,6 +120,66 @@ public sealed partial class TransactionCoordinator
         commit.SetResult(outcome.ToResult());
         if (outcome.Status == TransactionStatus.Unknown)
             Note(await deciding!.FindOutcomeAsync());
+    }
+
+    private async ValueTask<Failure?> AcceptAllAsync(TransactWrite[] writes, TimeBudget budget)
+    {
+        if (Array.Exists(writes, static write => write.Increment is not null || write.Lease is not null))
+            return Invalid("a commit takes only deletes, and puts without a lease");
+        foreach (var (keyspace, write, _) in writes)
+        {
+            var refused = await AcceptAsync(keyspace, write, _context, isOfCommit: true, budget.Left, default);
+
+            // Its client would repeat the commit, but only another transaction can succeed.
+            if (refused is { Code: ErrorCode.Unavailable or ErrorCode.Overloaded })
+                return Failure.NotApplied(
+                    ErrorCode.TransactionConflict,
+                    $"a write was not taken: {refused.Detail}"
+                ) with
+                {
+                    Conflict = ConflictReason.Aborted,
+                };
+            if (refused is not null && !CoordinatorFaults.CommitAfterRefusal)
+                return refused.Keys.Count == 0 && ErrorText.IsAboutKey(GrainDbException.NameOf(refused.Code))
+                    ? refused with
+                    {
+                        Keys = [new(keyspace, write.Key)],
+                    }
+                    : refused;
+        }
+
+        return null;
+    }
+
+    /// <summary>A young first attempt does not jump the queue of a key, if its caller will join that queue.</summary>
+    private Failure? FindClaimed()
+    {
+        if (
+            _options.Claim is not []
+            || !_context.Contention.HasClaims
+            || _context.Clock.Now() > Id.Began.Add(KeyQueue.LongestHold)
+        )
+            return null;
+        foreach (var (keyspace, writes) in _writes.Keyspaces)
+        {
+            if (_context.EvaluatingRoutesOf(keyspace) is not { } routes)
+                continue;
+            foreach (var write in writes)
+            {
+                var key = new ConflictKey(keyspace, RoutingKey.ToUserKey(routes.Keyspace.Partitioning, write.Key));
+                if (_context.Contention.IsClaimed(Claim.HashOf(key)))
+                    return Failure.NotApplied(
+                        ErrorCode.TransactionConflict,
+                        "other transactions queue for the key"
+                    ) with
+                    {
+                        Conflict = ConflictReason.Undecided,
+                        Keys = [key],
+                    };
+            }
+        }
+
+        return null;
     }
 
     private void Note(CommitOutcome outcome)
@@ -219,7 +293,8 @@ public sealed partial class TransactionCoordinator
                 new TransactionWork
                 {
                     Transaction = of.Id,
-                    ReadTimestamp = of.ReadTimestamp,
+                    ReadTimestamp =
+                        of.HasClaim && CoordinatorFaults.TrustClaim ? of._context.Clock.Now() : of.ReadTimestamp,
                     Deadline = TransactionDeadline.Of(of.Id),
                     Generation = 0,
                     Writes = [.. Writes],

@@ -21,12 +21,13 @@ public sealed partial class TransactionCoordinator
 {
     private readonly CoordinatorContext _context;
     private readonly TransactionOptions _options;
-    private readonly TransactionReads _reads;
+
     private readonly WriteBuffer _writes;
     private readonly Dictionary<string, Timestamp> _keyspaces = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
     private TaskCompletionSource<CommitResult>? _commit;
     private CommitOutcome _outcome = new() { Status = TransactionStatus.Active };
+    private TransactionReads _reads;
     private long _lastUse;
     private volatile bool _validates;
 
@@ -104,9 +105,25 @@ public sealed partial class TransactionCoordinator
         get
         {
             lock (_gate)
-                return new TransactionView(Id, _outcome.Status, _outcome.CommitTimestamp, _outcome.Failure?.Detail);
+                return _outcome.ToView(Id);
         }
     }
+
+    /// <summary>All that must be kept of it once it is over.</summary>
+    internal CommitOutcome State
+    {
+        get
+        {
+            lock (_gate)
+                return _outcome;
+        }
+    }
+
+    /// <summary>Whether it has queued for its keys.</summary>
+    internal bool HasClaim { get; set; }
+
+    /// <summary>Takes the snapshot anew. No call may have begun yet.</summary>
+    internal void RenewSnapshot() => _reads = new(_context, Id, _context.Clock.Now(), isNamed: false);
 
     /// <summary>Returns why a transaction with these options is invalid; null if it is valid.</summary>
     public static Failure? CheckBegin(TransactionOptions options, Timestamp now)
@@ -156,7 +173,7 @@ public sealed partial class TransactionCoordinator
         KeyWrite write,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => AcceptAsync(keyspace, write, _context, timeout, cancellationToken);
+    ) => AcceptAsync(keyspace, write, _context, isOfCommit: false, timeout, cancellationToken);
 
     /// <summary>
     /// Keeps a write of the database itself in a client's transaction. It may go to a system keyspace.
@@ -167,19 +184,31 @@ public sealed partial class TransactionCoordinator
         KeyWrite write,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => AcceptAsync(keyspace, write, _context with { MayWriteSystem = true }, timeout, cancellationToken);
+    ) =>
+        AcceptAsync(
+            keyspace,
+            write,
+            _context with
+            {
+                MayWriteSystem = true,
+            },
+            isOfCommit: false,
+            timeout,
+            cancellationToken
+        );
 
     private async ValueTask<Failure?> AcceptAsync(
         string keyspace,
         KeyWrite write,
         CoordinatorContext rules,
+        bool isOfCommit,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(write);
         var budget = _context.Budget(timeout);
-        if (Use() is { } over)
+        if (!isOfCommit && Use() is { } over)
             return over;
         if (_options.ReadOnly)
             return Invalid("the transaction is read-only");
@@ -198,10 +227,14 @@ public sealed partial class TransactionCoordinator
         }
 
         if (write.KeepsExpiry)
-            return await WriteKeepingExpiryAsync(keyspace, routed, budget, cancellationToken);
+            return await WriteKeepingExpiryAsync(keyspace, routed, isOfCommit, budget, cancellationToken);
         lock (_gate)
-            return CheckActive() ?? _writes.Add(keyspace, routed);
+            return Keep(keyspace, routed, isOfCommit);
     }
+
+    /// <summary>Requires the gate. Once the commit has begun, only its own writes are kept.</summary>
+    private Failure? Keep(string keyspace, KeyWrite write, bool isOfCommit) =>
+        (isOfCommit ? null : CheckActive()) ?? _writes.Add(keyspace, write, isOfCommit);
 
     /// <summary>
     /// Like <see cref="WriteAsync"/> for a delete, but the result says whether the key exists in the snapshot with the
@@ -243,13 +276,7 @@ public sealed partial class TransactionCoordinator
 
         if (committing is null)
             return null;
-        var result = await AwaitAsync(committing, timeout, cancellationToken);
-        return result.Failure switch
-        {
-            null => new Failure(ErrorCode.TransactionExpired, Outcome.Applied, $"transaction {Id} is committed"),
-            { Outcome: Outcome.NotApplied } => null,
-            var failure => failure,
-        };
+        return CommitOutcome.OfRollback(Id, await AwaitAsync(committing, timeout, cancellationToken));
     }
 
     /// <summary>Rolls the transaction back if its duration or the maximum idle time is over.</summary>
@@ -310,6 +337,7 @@ public sealed partial class TransactionCoordinator
     private async ValueTask<Failure?> WriteKeepingExpiryAsync(
         string keyspace,
         KeyWrite write,
+        bool isOfCommit,
         TimeBudget budget,
         CancellationToken cancellationToken
     )
@@ -326,7 +354,7 @@ public sealed partial class TransactionCoordinator
                 null when read.Found => write.Expiring(read.ExpiresAt.GetValueOrDefault(), read.ReadTimestamp),
                 _ => write,
             };
-            return CheckActive() ?? _writes.Add(keyspace, kept);
+            return Keep(keyspace, kept, isOfCommit);
         }
     }
 
@@ -445,17 +473,7 @@ public sealed partial class TransactionCoordinator
         }
     }
 
-    private Failure? CheckActive() =>
-        _outcome.Status switch
-        {
-            TransactionStatus.Active => null,
-            TransactionStatus.Aborted => _outcome.Failure,
-            TransactionStatus.Committed => Failure.NotApplied(
-                ErrorCode.TransactionExpired,
-                $"transaction {Id} is committed"
-            ),
-            _ => Failure.NotApplied(ErrorCode.TransactionExpired, $"transaction {Id} is being committed"),
-        };
+    private Failure? CheckActive() => _outcome.ToRefusal(Id);
 
     private void Abort(Failure why)
     {

@@ -33,8 +33,9 @@ internal sealed class WriteBuffer(WriteRoom? room = null)
 
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="write">The write, with the routing key. Its value must not change any more.</param>
+    /// <param name="isCommitting">Whether the write came with the commit.</param>
     /// <returns>Null if the write is accepted, otherwise the reason why not.</returns>
-    public Failure? Add(string keyspace, KeyWrite write)
+    public Failure? Add(string keyspace, KeyWrite write, bool isCommitting = false)
     {
         var before = Find(keyspace, write.Key);
         var bytes = _bytes - SizeOf(before) + SizeOf(write);
@@ -49,7 +50,7 @@ internal sealed class WriteBuffer(WriteRoom? room = null)
                 $"the transaction already writes {Count} keys, which is the limit"
             );
         var count = Count + (before is null ? 1 : 0);
-        if (room?.Change(Held, bytes + (count * OverheadPerWrite)) is { } noRoom)
+        if (room?.Change(Held, bytes + (count * OverheadPerWrite), isCommitting) is { } noRoom)
             return noRoom;
         if (!_keyspaces.TryGetValue(keyspace, out var writes))
             _keyspaces.Add(keyspace, writes = new(KeyComparer.Instance));

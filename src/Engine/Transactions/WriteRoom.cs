@@ -15,13 +15,14 @@ public sealed class WriteRoom(long bytes)
     /// <summary>Changes what one transaction holds. Less is never refused.</summary>
     /// <param name="held">Its bytes so far.</param>
     /// <param name="wanted">Its bytes from now on.</param>
+    /// <param name="isCommitting">Whether a commit has brought the bytes. Its request holds them anyway.</param>
     /// <returns>Null if there is room, otherwise the refusal.</returns>
-    internal Failure? Change(long held, long wanted)
+    internal Failure? Change(long held, long wanted, bool isCommitting = false)
     {
         lock (_gate)
         {
             var others = _taken - held;
-            if (wanted <= held || others == 0 || wanted <= bytes - others)
+            if (isCommitting || wanted <= held || others == 0 || wanted <= bytes - others)
             {
                 _taken = others + wanted;
                 return null;

@@ -87,5 +87,5 @@ internal static class WriteRules
     public static bool IsReportedDelete(TransactRequest request, TransactWrite write) =>
         request.ReportsExisted && write.Write.Kind == WriteKind.Delete;
 
-    private static bool IsSystem(string keyspace) => keyspace.StartsWith("system.", StringComparison.Ordinal);
+    public static bool IsSystem(string keyspace) => keyspace.StartsWith("system.", StringComparison.Ordinal);
 }

@@ -47,6 +47,7 @@ internal sealed partial class LetterDesk(Node own, INodes nodes, RequestProfiler
             RangePrepare prepare => reply.With(leader.PrepareAsync(prepare)),
             RangeCommit commit => reply.With(leader.CommitAsync(commit)),
             RangeTransact transact => reply.With(leader.TransactAsync(transact)),
+            RangeClaim claim => reply.With(leader.ClaimAsync(claim)),
             RangeDecide decide => reply.With(leader.DecideAsync(decide)),
             Resolution[] resolutions => reply.With(leader.ResolveAsync(resolutions)),
             _ => false,

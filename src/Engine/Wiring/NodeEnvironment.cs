@@ -48,13 +48,13 @@ internal sealed record NodeEnvironment
 
     public required IEventualCarrier EventualCarrier { get; init; }
 
-    /// <summary>Makes the way to the coordinators of interactive transactions, which the host keeps.</summary>
-    public required Func<TransactionRegions, ICoordinators> CoordinatorsOf { get; init; }
+    /// <summary>Makes the way to the grains of transactions; null if the host has none.</summary>
+    public Func<TransactionRegions, ITransactionFronts>? FrontsOf { get; init; }
 
     /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
     public required Func<ulong> Secrets { get; init; }
 
-    /// <summary>Gets how long a one-request transaction took, and why it did not commit.</summary>
+    /// <summary>Gets how long a commit or a one-request transaction took, and why it did not commit.</summary>
     public required Action<TimeSpan, Failure?> OnTransactionAnswered { get; init; }
 
     public required RequestProfiler Profiler { get; init; }

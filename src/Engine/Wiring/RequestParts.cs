@@ -1,3 +1,4 @@
+using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Hosting;
@@ -9,6 +10,7 @@ using GrainDb.Engine.Participants;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Transactions;
 
 namespace GrainDb.Engine.Wiring;
 
@@ -31,7 +33,7 @@ internal sealed class RequestParts : IDisposable
         {
             MaxWaiting = host.Bounds.MaxResolutions,
         };
-        Context = host.Taps.Coordination(NewContext(host, leaders, view));
+        Context = host.Taps.Coordination(NewContext(host, leaders, view, router));
 
         Refusals = new(view, router);
         var reads = new ReadRouting(
@@ -47,7 +49,9 @@ internal sealed class RequestParts : IDisposable
         Lookups = new(router, reads);
         Feeds = new(view, control.Requests, router, nodes, clock, time);
 
-        Coordinators = host.CoordinatorsOf(Regions);
+        Open = new(Context, new(host.Storage.TransitBytes), host.OnTransactionAnswered);
+        Fronts = host.FrontsOf?.Invoke(Regions);
+        Coordinators = new(Context, Open, Regions, nodes, view, Fronts, time);
         Search = new(view, nodes, Coordinators, control.Elections, clock, time);
         Outcomes = new(Coordinators, Search, nodes, view, time);
         Recovery = new(Context.Ranges, Context.Resolutions, clock);
@@ -60,6 +64,7 @@ internal sealed class RequestParts : IDisposable
         Leases = new(LeaseRanges, Refusals, homes, replicas.Memory, Context, host.Bounds.MaxLeaseKeys, time);
         LeaseDirectory = new(LeaseRanges, view, time);
         OneRequest = new(new(Context, view, router, host.OnTransactionAnswered), Refusals, Leases, time);
+        Transactions = new TransactionStore(Coordinators, Outcomes, Search, OneRequest);
     }
 
     public TransactionRegions Regions { get; }
@@ -78,7 +83,10 @@ internal sealed class RequestParts : IDisposable
 
     public ChangeFeed Feeds { get; }
 
-    public ICoordinators Coordinators { get; }
+    public OpenTransactions Open { get; }
+    public ITransactionFronts? Fronts { get; }
+    public ITransactionStore Transactions { get; }
+    public Coordinators Coordinators { get; }
 
     public TransactionSearch Search { get; }
 
@@ -100,9 +108,18 @@ internal sealed class RequestParts : IDisposable
 
     public ClientTransactions OneRequest { get; }
 
-    public void Dispose() => Search.Dispose();
+    public void Dispose()
+    {
+        Open.Stop();
+        Search.Dispose();
+    }
 
-    private CoordinatorContext NewContext(NodeEnvironment host, ILeaderHost leaders, CatalogCache view) =>
+    private CoordinatorContext NewContext(
+        NodeEnvironment host,
+        ILeaderHost leaders,
+        CatalogCache view,
+        RangeRouter router
+    ) =>
         new()
         {
             Ranges = Ranges,
@@ -114,6 +131,9 @@ internal sealed class RequestParts : IDisposable
             IsLedHere = range => leaders.FindLeader(range) is not null,
             EvaluatingRoutesOf = keyspace => view.Current?.FindActive(keyspace),
             AnchorRank = Regions.AnchorRank,
+            AreAllNodesNew = () => view.Current?.AllNodesKnow(NodeRow.FormatOf050) == true,
+            QueueOf = key => Context.AreAllNodesNew() ? Regions.QueueOf(key) : null,
+            AskQueue = async (range, claim) => await router.Leader(range).ClaimAsync(claim),
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,
             WithOwner = (id, owner) =>

@@ -12,7 +12,6 @@ using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Clocks;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Keys;
@@ -47,11 +46,10 @@ internal sealed class NodeGrain(
     DamagedReplicas damaged,
     ClockWatch clocks,
     OpenTransactions transactions,
-    RunningCommits commits,
     HealthMonitor health,
     CatalogFile catalog,
     CatalogCache meta
-) : Grain, INodeGrain, IMailGrain
+) : Grain, INodeGrain, IMailGrain, ICoordinatorsGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
         this.GetPrimaryKeyString() == node.Name
@@ -86,7 +84,10 @@ internal sealed class NodeGrain(
         memories.SearchAsync(transaction, ranges, fences);
 
     public Task<bool> CoordinatesAsync(TransactionId transaction) =>
-        Task.FromResult(transactions.Contains(transaction) || commits.Contains(transaction));
+        Task.FromResult(transactions.Coordinates(transaction));
+
+    public Task<object?> AskCoordinatorAsync(CoordinatorCall call, TimeSpan timeout) =>
+        Task.Run(() => transactions.AnswerAsync(call, timeout));
 
     public Task<AppendAnswer[]> HeartbeatAsync(RangeHeartbeat[] heartbeats) =>
         Task.FromResult(calls.Heartbeat(heartbeats));

@@ -87,6 +87,12 @@ internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonito
         : fences ? On(node).FenceTransactionAsync(transaction)
         : On(node).FindTransactionAsync(transaction);
 
+    public Task<bool> CoordinatesAsync(string node, TransactionId transaction) =>
+        On(node).CoordinatesAsync(transaction);
+
+    public Task<object?> AskCoordinatorAsync(string node, CoordinatorCall call, TimeSpan timeout) =>
+        grains.GetGrain<ICoordinatorsGrain>(node).AskCoordinatorAsync(call, timeout);
+
     public Task<NodeReport> ReportAsync(string node) => On(node).ReportAsync();
 
     public Task<ReplicaSize[]> MeasureAsync(string node) => On(node).MeasureAsync();

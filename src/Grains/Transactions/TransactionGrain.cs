@@ -1,3 +1,4 @@
+using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
@@ -9,161 +10,86 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// Holds one coordinator while its transaction is open, and its answer for a while after: who asks again gets the same.
-/// Reads of one transaction run at once and its commit does not wait for them, so it is reentrant; the machine inside
-/// is made for that.
+/// The released address of a transaction, for programs and for nodes of 0.4.0. It passes each call on. It stays
+/// activated while this node has the transaction, so that the directory leads here.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Transaction)]
 [Reentrant]
 [Immovable]
-internal sealed class TransactionGrain(CoordinatorContext context, OpenTransactions open, TimeProvider time)
-    : Grain,
-        ITransactionGrain
+internal sealed class TransactionGrain(
+    Coordinators coordinators,
+    OpenTransactions open,
+    TransactionFronts fronts,
+    TimeProvider time
+) : Grain, ITransactionGrain
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the answer is kept here; afterwards the range that committed it has it.</summary>
-    private static readonly TimeSpan RememberFor = TimeSpan.FromSeconds(30);
+    /// <summary>For the calls that name no time.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private TransactionCoordinator? _transaction;
-    private bool _isOpen;
-    private long _ended;
+    private TransactionId _id;
+    private TransactionBegun? _begun;
 
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        NoteEnd(isOver: true);
-        if (_transaction is null)
-            return Task.CompletedTask;
-        _transaction.RollbackAsync(TimeSpan.Zero, CancellationToken.None).Ignore(); // gives its room back
-        open.Forget(_transaction.Id);
-        return Task.CompletedTask;
-    }
-
-    public Task<TransactionBegun> BeginAsync(TransactionOptions options)
-    {
-        if (!TransactionId.TryParse(this.GetPrimaryKeyString(), out var id))
-            return Task.FromResult(TransactionBegun.Failed(Missing));
-
-        // Region and owner leave an id only 16 random bits, so two nodes can draw the same one in one millisecond.
-        if (_transaction is not null)
-            return Task.FromResult(
-                TransactionOrigin.PlaceOf(id) is null ? BegunNow(_transaction) : TransactionBegun.Failed(Taken)
-            );
-        if (open.TryEnter() is { } full)
-        {
-            DeactivateOnIdle();
-            return Task.FromResult(TransactionBegun.Failed(full));
-        }
-
-        _isOpen = true;
-        _transaction = new TransactionCoordinator(context, id, options, open.Room);
-        open.Remember(_transaction);
+        if (TransactionId.TryParse(this.GetPrimaryKeyString(), out _id))
+            fronts.NoteActivation(_id);
         this.RegisterGrainTimer(
-            static (self, _) => self.LookAfterAsync(),
+            static (self, _) => self.LeaveIfUnusedAsync(),
             this,
             new GrainTimerCreationOptions(Round, Round) { Interleave = true }
         );
-        return Task.FromResult(BegunNow(_transaction));
-    }
-
-    public Task<TransactionView?> FindAsync() => Task.FromResult(Find()?.View);
-
-    public async Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout) =>
-        Find() is { } transaction
-            ? await transaction.ReadAsync(keyspace, key, timeout, CancellationToken.None)
-            : ReadResult.Failed(Missing);
-
-    public async Task<ScanResult> ScanAsync(string keyspace, ScanQuery query, TimeSpan timeout) =>
-        Find() is { } transaction
-            ? await transaction.ScanAsync(keyspace, query, timeout, CancellationToken.None)
-            : ScanResult.Failed(Missing);
-
-    public async Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout) =>
-        Find() is { } transaction
-            ? await transaction.WriteAsync(keyspace, write, timeout, CancellationToken.None)
-            : Missing;
-
-    public async Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
-        Find() is { } transaction
-            ? await transaction.DeleteAsync(keyspace, delete, timeout, CancellationToken.None)
-            : WriteResult.Failed(Missing);
-
-    /// <remarks>
-    /// Off this activation's scheduler: the work runs to its end even if the grain is deactivated.
-    /// </remarks>
-    public async Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout)
-    {
-        if (Find() is not { } transaction)
-            return CommitResult.Failed(Missing);
-        var started = time.GetTimestamp();
-        var isFirst = transaction.View.Status == TransactionStatus.Active;
-        var result = await Task.Run(() => transaction.CommitAsync(idempotency, timeout, CancellationToken.None));
-        if (isFirst)
-            TransactionInstruments.Answered(time.GetElapsedTime(started), result.Failure);
-        NoteEnd(transaction.IsOver);
-        return result;
-    }
-
-    public async Task<Failure?> RollbackAsync(TimeSpan timeout)
-    {
-        if (Find() is not { } transaction)
-            return Missing;
-        var failure = await transaction.RollbackAsync(timeout, CancellationToken.None);
-        NoteEnd(transaction.IsOver);
-        return failure;
-    }
-
-    public Task<TransactionBegun> KeepAliveAsync() =>
-        Task.FromResult(
-            Find() switch
-            {
-                null => TransactionBegun.Failed(Missing),
-                var transaction => transaction.KeepAlive() is { } over
-                    ? TransactionBegun.Failed(over)
-                    : BegunNow(transaction),
-            }
-        );
-
-    private static TransactionBegun BegunNow(TransactionCoordinator transaction) =>
-        new()
-        {
-            Id = transaction.Id,
-            ReadTimestamp = transaction.ReadTimestamp,
-            ExpiresAt = transaction.ExpiresAt,
-        };
-
-    private static Failure Taken =>
-        Failure.NotApplied(ErrorCode.TransactionConflict, "another transaction has drawn the same id; begin again");
-
-    private Failure Missing =>
-        Failure.NotApplied(ErrorCode.TransactionNotFound, $"there is no transaction {this.GetPrimaryKeyString()} here");
-
-    /// <summary>An activation that did not begin the transaction knows nothing of it, and goes.</summary>
-    private TransactionCoordinator? Find()
-    {
-        if (_transaction is null)
-            DeactivateOnIdle();
-        return _transaction;
-    }
-
-    private Task LookAfterAsync()
-    {
-        _transaction!.ExpireIfDue();
-        NoteEnd(_transaction.IsOver);
-        var isSettled = !_isOpen && time.GetElapsedTime(_ended) >= RememberFor;
-        var isForgotten = context.Clock.Now() > TransactionDeadline.RememberedUntil(_transaction.Id);
-        if (isSettled || isForgotten)
-            DeactivateOnIdle();
         return Task.CompletedTask;
     }
 
-    private void NoteEnd(bool isOver)
+    /// <remarks>An id with a region has few random bits, so a second begin may be that of another node.</remarks>
+    public async Task<TransactionBegun> BeginAsync(TransactionOptions options) =>
+        _id.IsNone ? await KeepAliveAsync()
+        : _begun is { Failure: null } && TransactionOrigin.PlaceOf(_id) is null ? _begun
+        : _begun = await Task.Run(() => open.Begin(_id, options));
+
+    public Task<TransactionView?> FindAsync() => AskAsync<TransactionView?>(new(_id, CoordinatorVerb.Find), Timeout);
+
+    public Task<ReadResult> ReadAsync(string keyspace, ReadOnlyMemory<byte> key, TimeSpan timeout) =>
+        AskAsync<ReadResult>(new(_id, CoordinatorVerb.Read) { Keyspace = keyspace, Key = key }, timeout);
+
+    public Task<ScanResult> ScanAsync(string keyspace, ScanQuery query, TimeSpan timeout) =>
+        AskAsync<ScanResult>(new(_id, CoordinatorVerb.Scan) { Keyspace = keyspace, Query = query }, timeout);
+
+    public Task<Failure?> WriteAsync(string keyspace, KeyWrite write, TimeSpan timeout) =>
+        AskAsync<Failure?>(new(_id, CoordinatorVerb.Write) { Keyspace = keyspace, Write = write }, timeout);
+
+    public Task<WriteResult> DeleteAsync(string keyspace, KeyWrite delete, TimeSpan timeout) =>
+        AskAsync<WriteResult>(new(_id, CoordinatorVerb.Delete) { Keyspace = keyspace, Write = delete }, timeout);
+
+    public Task<CommitResult> CommitAsync(IdempotencyStamp? idempotency, TimeSpan timeout) =>
+        AskAsync<CommitResult>(new(_id, CoordinatorVerb.Commit) { Idempotency = idempotency }, timeout);
+
+    public Task<Failure?> RollbackAsync(TimeSpan timeout) =>
+        AskAsync<Failure?>(new(_id, CoordinatorVerb.Rollback), timeout);
+
+    public Task<TransactionBegun> KeepAliveAsync() =>
+        AskAsync<TransactionBegun>(new(_id, CoordinatorVerb.KeepAlive), Timeout);
+
+    /// <remarks>Off this activation's scheduler: the work runs to its end even if the grain is deactivated.</remarks>
+    private async Task<T> AskAsync<T>(CoordinatorCall call, TimeSpan timeout)
     {
-        if (!_isOpen || !isOver)
-            return;
-        _isOpen = false;
-        _ended = time.GetTimestamp();
-        open.Leave();
+        try
+        {
+            return (T)(await Task.Run(() => coordinators.AskByIdAsync(call, new(time, timeout), default)))!;
+        }
+        catch (CoordinatorSilentException silent)
+        {
+            throw new TimeoutException(silent.Message, innerException: null); // callers cannot read the engine's type
+        }
+    }
+
+    private Task LeaveIfUnusedAsync()
+    {
+        if (!open.Contains(_id))
+            DeactivateOnIdle();
+        return Task.CompletedTask;
     }
 }

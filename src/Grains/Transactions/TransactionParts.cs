@@ -1,5 +1,4 @@
 using GrainDb.Grains.Placement;
-using GrainDb.Interfaces.Transactions;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Grains.Transactions;
@@ -10,7 +9,5 @@ internal static class TransactionParts
     public static void AddTransactions(this IServiceCollection services)
     {
         services.AddSingleton<IGrainHomes, TransactionHomes>();
-        services.AddSingleton<OpenTransactions>();
-        services.AddSingleton<ITransactionStore, TransactionStore>();
     }
 }

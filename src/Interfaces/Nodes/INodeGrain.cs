@@ -93,7 +93,7 @@ public interface INodeGrain : IGrainWithStringKey
     Task<TransactionMemories> SearchTransactionAsync(TransactionId transaction, RangeId[] ranges, bool fences) =>
         throw new NotSupportedException();
 
-    /// <summary>Whether this node has an interactive transaction's grain, or is committing the transaction.</summary>
+    /// <summary>Whether this node has an interactive transaction, or is committing the transaction.</summary>
     [Alias("coordinates"), ResponseTimeout("00:00:05")]
     Task<bool> CoordinatesAsync(TransactionId transaction) => throw new NotSupportedException();
 

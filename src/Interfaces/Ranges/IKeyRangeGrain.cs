@@ -101,6 +101,10 @@ public interface IKeyRange
     [Alias("last-commit")]
     ValueTask<RangeDecision> FindLastCommitAsync() => throw new NotSupportedException();
 
+    /// <summary>Waits for a claim in the leader's queue, or releases one. The keys may lie in any range.</summary>
+    [Alias("claim")]
+    ValueTask<ClaimResult> ClaimAsync(RangeClaim request) => throw new NotSupportedException();
+
     /// <summary>Asks the indexer that runs at the leader of an index's first range.</summary>
     [Alias("catch-up")]
     ValueTask<IndexProgress> CatchUpAsync(IndexCatchUp request) => throw new NotSupportedException();

@@ -65,6 +65,13 @@ public sealed record TransactionOptions(
     /// </summary>
     [Id(5)]
     public Timestamp Seen { get; init; }
+
+    /// <summary>
+    /// The keys for which it queues before it takes its snapshot. Empty if its caller will name some after a conflict,
+    /// and null if it never does.
+    /// </summary>
+    [Id(6)]
+    internal ConflictKey[]? Claim { get; init; }
 }
 
 /// <summary>The result of beginning a transaction, or of keeping it alive.</summary>
@@ -86,6 +93,10 @@ public sealed record TransactionBegun : IFailable<TransactionBegun>
     /// <summary>When the node rolls it back if it has not ended.</summary>
     [Id(3)]
     public DateTimeOffset ExpiresAt { get; init; }
+
+    /// <summary>Of a begin: whether all nodes know claims, and commits that bring writes.</summary>
+    [Id(4)]
+    internal bool TakesWrites { get; init; }
 
     /// <summary>A failed request.</summary>
     public static TransactionBegun Failed(Failure failure) => new() { Failure = failure };
@@ -219,6 +230,22 @@ public interface ITransactionStore
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) => CommitAsync(transaction, idempotency, timeout, cancellationToken);
+
+    /// <summary>
+    /// The same after some last puts and deletes. One that is refused aborts the transaction. A repeated call ignores
+    /// them.
+    /// </summary>
+    Task<CommitResult> WriteAndCommitAsync(
+        TransactionId transaction,
+        string? apiKeyId,
+        IReadOnlyList<TransactWrite> writes,
+        IdempotencyStamp? idempotency,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        writes is []
+            ? CommitAsync(transaction, apiKeyId, idempotency, timeout, cancellationToken)
+            : throw new NotSupportedException();
 
     /// <summary>Rolls back. Succeeds also if it is rolled back already. Returns null on success.</summary>
     Task<Failure?> RollbackAsync(TransactionId transaction, TimeSpan timeout, CancellationToken cancellationToken);

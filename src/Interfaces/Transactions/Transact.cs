@@ -148,6 +148,13 @@ public sealed record TransactRequest
     /// </summary>
     [Id(9)]
     public bool StoresDetails { get; init; }
+
+    /// <summary>
+    /// Whether each request with the hash of <see cref="Idempotency"/> has the same writes in the same order. Then the
+    /// range of any write may store the answer.
+    /// </summary>
+    [Id(10)]
+    internal bool RepeatsExactly { get; init; }
 }
 
 /// <summary>

@@ -18,6 +18,9 @@ public static class TransactionLimits
     /// <summary>Most open interactive transactions of one node.</summary>
     public const int MaxOpenPerNode = 10_000;
 
+    /// <summary>Most keys of one claim. Further ones go unclaimed.</summary>
+    internal const int MaxClaimedKeys = 16;
+
     /// <summary>Longest idempotency key, in ASCII characters.</summary>
     public const int MaxIdempotencyKeyLength = 255;
 

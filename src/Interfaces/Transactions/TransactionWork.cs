@@ -102,6 +102,10 @@ public sealed record PrepareResult : IFailable<PrepareResult>
     [Id(4)]
     internal Timestamp ExpiresAt { get; init; }
 
+    /// <summary>Whether another transaction held its keys. Then the next one probably waits for this one.</summary>
+    [Id(5)]
+    internal bool HasWaited { get; init; }
+
     /// <summary>A failed prepare.</summary>
     public static PrepareResult Failed(Failure failure) => new() { Failure = failure };
 }

@@ -35,41 +35,6 @@ public sealed class OrleansDirectoryTests
         }
     }
 
-    [Fact]
-    public async Task Orleans_names_the_same_owners()
-    {
-        await using var nodes = new UnburiedCluster();
-        await nodes.StartAsync(3);
-        var cluster = nodes.Cluster;
-        var type = typeof(GrainDirectoryOptions).Assembly.GetType(
-            "Orleans.Runtime.GrainDirectory.DirectoryMembershipService",
-            throwOnError: true
-        )!;
-        var service = cluster.Service<IServiceProvider>(0).GetRequiredService(type);
-        var membership = cluster.Service<IClusterMembershipService>(0);
-        await cluster.UntilAsync(() =>
-            Task.FromResult(Get(Get(service, "CurrentView"), "Version").Equals(membership.CurrentSnapshot.Version))
-        );
-        var view = Get(service, "CurrentView");
-        var tryGetOwner = view.GetType()
-            .GetMethods()
-            .Single(method =>
-                method.Name == "TryGetOwner" && method.GetParameters()[0].ParameterType == typeof(GrainId)
-            );
-
-        var ownerOf = cluster.Service<DirectoryShares>(0).Owners();
-
-        for (var index = 0; index < 1000; index++)
-        {
-            var grain = GrainId.Create("any", $"{index}");
-            object?[] arguments = [grain, null, null];
-            Assert.True((bool)tryGetOwner.Invoke(view, arguments)!);
-            Assert.Equal(arguments[1], ownerOf(grain));
-        }
-
-        static object Get(object target, string property) => target.GetType().GetProperty(property)!.GetValue(target)!;
-    }
-
     private sealed class CalledSilos : IIncomingGrainCallFilter
     {
         public ConcurrentDictionary<GrainId, SiloAddress?> Silos { get; } = new();

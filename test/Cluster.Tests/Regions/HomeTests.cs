@@ -5,6 +5,7 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Backups;
@@ -71,6 +72,7 @@ public sealed class HomeTests
         try
         {
             await ChangeRulesAsync(cluster, http);
+            await AssertQueuesAreAtHomeAsync(cluster.Nodes[1].Services);
             var failover = await cluster
                 .Nodes[1]
                 .Services.GetRequiredService<PlannedFailover>()
@@ -320,5 +322,16 @@ public sealed class HomeTests
         var text = await answer.Content.ReadAsStringAsync(Token);
         Assert.True(expected.Contains(answer.StatusCode), $"{method} {path}: {answer.StatusCode} {text}");
         return text.Length == 0 ? default : JsonElement.Parse(text);
+    }
+
+    private static async Task AssertQueuesAreAtHomeAsync(IServiceProvider node)
+    {
+        var view = await node.GetRequiredService<ICatalog>().RefreshAsync(Token);
+        string[] keys = ["a", "us/a", "z"];
+        var queues = keys.Select(key =>
+            node.GetRequiredService<TransactionRegions>().QueueOf(new("shop", Encoding.UTF8.GetBytes(key)))
+        );
+
+        Assert.Equal(["eu", "us", "eu"], queues.Select(range => view.RuleOf(view.FindRange(range!.Value)!)!.Home));
     }
 }

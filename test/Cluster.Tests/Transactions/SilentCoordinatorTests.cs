@@ -14,7 +14,6 @@ namespace GrainDb.Cluster.Tests.Transactions;
 /// <summary>Transactions that are called through another node than their own, while a node is silent.</summary>
 public sealed class SilentCoordinatorTests : IAsyncLifetime
 {
-    /// <summary>The silent node has the directory's entries of about a third of them.</summary>
     private const int Transactions = 20;
 
     private readonly UnburiedCluster _nodes = new();
@@ -63,7 +62,7 @@ public sealed class SilentCoordinatorTests : IAsyncLifetime
             await _client.BeginAsync(2),
             await _client.BeginAsync(2)
         );
-        await _client.WriteAsync(0, committed, "a", "v"); // node 0 knows the way to this one only
+        await _client.WriteAsync(0, committed, "a", "v");
         await _client.WriteAsync(2, rolledBack, "k", "v");
         await _client.WriteAsync(2, done, "x", "v");
         var version = (await _client.CommitAsync(2, done)).CommitTimestamp;

@@ -15,17 +15,24 @@ public sealed class SilentDirectoryTests
     [LongTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_transaction_gets_an_id_that_another_node_registers(bool isKilled)
+    public async Task A_begin_beside_earlier_nodes_does_not_wait_for_its_grain(bool isKilled)
     {
         var starts = new ConcurrentDictionary<SiloAddress, uint>();
         uint last = 0;
         await using var nodes = new UnburiedCluster();
         await nodes.StartAsync(3, services =>
+        {
+            services.Tap(taps =>
+                taps with
+                {
+                    Coordination = context => taps.Coordination(context) with { AreAllNodesNew = () => false },
+                }
+            );
             services.Configure<GrainDirectoryOptions>(directory =>
                 directory.GetPartitionBoundaries = (silo, _) =>
                     [starts.GetOrAdd(silo, _ => Interlocked.Add(ref last, SmallPart))]
-            )
-        );
+            );
+        });
         var largest = Enumerable
             .Range(0, 3)
             .MaxBy(node => starts[nodes.Cluster.Service<ILocalSiloDetails>(node).SiloAddress]);

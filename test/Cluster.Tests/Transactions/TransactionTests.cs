@@ -2,6 +2,7 @@ using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
@@ -48,6 +49,25 @@ public sealed class TransactionTests(TransactionNodes nodes) : IClassFixture<Tra
     public async ValueTask InitializeAsync() => _client = await _nodes.NewClientAsync();
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    [Fact]
+    public async Task The_released_grain_leads_to_a_transaction_and_begins_one()
+    {
+        var begun = await _client.BeginAsync(0);
+        var drawn = _cluster.Service<CoordinatorContext>(0).NewId();
+        await GrainOf(0, drawn).BeginAsync(new(null, ReadOnly: false, default, TransactionLimits.MaxDuration));
+
+        foreach (var id in new[] { begun, drawn })
+        {
+            var put = _client.Write($"{id}", "1").Write;
+            Assert.Null(await GrainOf(1, id).WriteAsync(_client.Keyspace, put, GrainDbCluster.Timeout));
+            Assert.Null((await GrainOf(2, id).CommitAsync(null, GrainDbCluster.Timeout)).Failure);
+            Assert.Equal("1", await _client.GetAsync(0, $"{id}"));
+        }
+
+        ITransactionGrain GrainOf(int node, TransactionId id) =>
+            _cluster.Service<IGrainFactory>(node).GetGrain<ITransactionGrain>(id.ToString());
+    }
 
     [Fact]
     public async Task A_commit_over_three_ranges_is_seen_whole_by_every_node_at_one_version()

@@ -37,9 +37,9 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
     [LongFact]
     public async Task A_node_takes_no_more_than_its_bound_of_open_transactions()
     {
-        var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);
+        var open = _cluster.Service<Engine.Transactions.OpenTransactions>(0);
         for (var i = open.Count; i < TransactionLimits.MaxOpenPerNode - 1; i++)
-            Assert.Null(open.TryEnter());
+            await _client.BeginAsync(0);
         var last = await _client.BeginAsync(0);
         var options = new TransactionOptions(
             IsolationLevel.Snapshot,
@@ -60,7 +60,7 @@ public sealed class UnfinishedTransactionTests : IAsyncLifetime
     [LongFact]
     public async Task A_transaction_that_is_forgotten_by_its_client_ends_by_itself()
     {
-        var open = _cluster.Service<Grains.Transactions.OpenTransactions>(0);
+        var open = _cluster.Service<Engine.Transactions.OpenTransactions>(0);
         var brief = (
             await _cluster
                 .Transactions(0)

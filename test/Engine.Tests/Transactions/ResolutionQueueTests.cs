@@ -64,6 +64,21 @@ public sealed class ResolutionQueueTests
     }
 
     [Fact]
+    public void An_urgent_decision_waits_for_no_call_and_is_repeated_like_others()
+    {
+        _ = _queue.ResolveAsync(Decision(1), [new(1)]);
+        var urgent = _queue.ResolveAsync(Decision(2), [new(1)]);
+        _queue.Hurry(new(1));
+        Assert.Equal([Decision(2)], _calls[1].Resolutions);
+
+        _calls[1].Answer.SetResult(Failure.NotApplied(ErrorCode.Unavailable, "down"));
+        _calls[0].Answer.SetResult(null);
+        _time.Advance(TimeSpan.FromMilliseconds(20));
+        _calls[2].Answer.SetResult(null);
+        Assert.Equal((true, 0), (urgent.Answered(), _queue.Count));
+    }
+
+    [Fact]
     public void A_range_that_fails_is_asked_again_and_holds_nobody_else_up()
     {
         var one = _queue.ResolveAsync(Decision(1), [new(1)]);

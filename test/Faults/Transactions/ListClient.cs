@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using GrainDb.Faults.Recording;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Keys;
@@ -8,6 +9,7 @@ namespace GrainDb.Faults.Transactions;
 
 /// <summary>
 /// Interactive transactions that read lists and put elements at their ends, half of them snapshot, half serializable.
+/// Where the nodes allow it, half of them claim their keys, and send their writes with the commit.
 /// </summary>
 internal sealed class ListClient(TransactionLoad load, int number)
 {
@@ -19,20 +21,28 @@ internal sealed class ListClient(TransactionLoad load, int number)
 
     private static long _elements;
 
+    private bool _mayQueue;
+
     /// <returns>Whether the node served it.</returns>
     public async Task<bool> AppendAsync(int node, Random random)
     {
         var isSerializable = random.Next(2) == 0;
+        var keys = Enumerable.Range(0, random.Next(1, MaxSteps + 1)).Select(_ => AnyKey(random)).ToList();
+        var queues = _mayQueue && random.Next(2) == 0;
+        var isolation = isSerializable ? "serializable" : "snapshot";
+        var claim = keys.Select(key => new { keyspace = TransactionLoad.Lists, key });
         var invoked = load.Clock.Now.Ticks;
         var begun = await load.SendAsync(
             HttpMethod.Post,
             node,
             "txn",
-            isSerializable ? """{"isolation":"serializable"}""" : """{"isolation":"snapshot"}"""
+            queues ? JsonSerializer.Serialize(new { isolation, claim }) : JsonSerializer.Serialize(new { isolation })
         );
         if (!begun.IsDone)
             return false;
         var id = begun.Text("id");
+        _mayQueue = begun.Body.TryGetProperty("takesWrites", out _);
+        var kept = queues && _mayQueue ? new Dictionary<string, string>(StringComparer.Ordinal) : null;
         var transaction = load.History.Begin(
             new ClientTransaction
             {
@@ -43,9 +53,9 @@ internal sealed class ListClient(TransactionLoad load, int number)
             }
         );
         var steps = new List<TransactionStep>();
-        for (var count = random.Next(1, MaxSteps + 1); count > 0; count--)
+        foreach (var key in kept is null ? keys : keys.Distinct(StringComparer.Ordinal))
         {
-            if (!await StepAsync(node, id, steps, random))
+            if (!await StepAsync(node, id, key, kept, steps, random))
             {
                 // Nothing was sent that could commit it.
                 load.History.Update(
@@ -61,7 +71,21 @@ internal sealed class ListClient(TransactionLoad load, int number)
         }
 
         load.History.Update(transaction = transaction with { Steps = steps });
-        var committed = await load.SendAsync(HttpMethod.Post, node, $"txn/{id}/commit");
+        var writes = kept?.Select(put => new
+        {
+            put = new
+            {
+                keyspace = TransactionLoad.Lists,
+                key = put.Key,
+                value = put.Value,
+            },
+        });
+        var committed = await load.SendAsync(
+            HttpMethod.Post,
+            node,
+            $"txn/{id}/commit",
+            writes is null ? null : JsonSerializer.Serialize(new { writes })
+        );
         load.History.Update(
             await EndedAsync(transaction, id, node, committed) with
             {
@@ -102,13 +126,24 @@ internal sealed class ListClient(TransactionLoad load, int number)
                     : Timestamp.Zero,
         };
 
-    private async Task<bool> StepAsync(int node, string transaction, List<TransactionStep> steps, Random random)
+    private string AnyKey(Random random)
     {
         var turn = (long)(load.Clock.Now / KeyTurn);
-        var key = string.Create(
+        return string.Create(
             CultureInfo.InvariantCulture,
             $"{random.Next(TransactionLoad.Ranges)}/{turn}/{random.Next(KeysPerRange)}"
         );
+    }
+
+    private async Task<bool> StepAsync(
+        int node,
+        string transaction,
+        string key,
+        Dictionary<string, string>? kept,
+        List<TransactionStep> steps,
+        Random random
+    )
+    {
         var path = $"txn/{transaction}/kv/{TransactionLoad.Lists}/{key}";
         var read = await load.SendAsync(HttpMethod.Get, node, path);
         if (!read.IsDone && read.Said != "404 key_not_found")
@@ -127,13 +162,7 @@ internal sealed class ListClient(TransactionLoad load, int number)
             return true;
         var appended = Interlocked.Increment(ref _elements);
         steps.Add(TransactionStep.Append(key, appended));
-        return (
-            await load.SendAsync(
-                HttpMethod.Put,
-                node,
-                path,
-                string.Create(CultureInfo.InvariantCulture, $"{text},{appended}")
-            )
-        ).IsDone;
+        var longer = string.Create(CultureInfo.InvariantCulture, $"{text},{appended}");
+        return kept?.TryAdd(key, longer) ?? (await load.SendAsync(HttpMethod.Put, node, path, longer)).IsDone;
     }
 }

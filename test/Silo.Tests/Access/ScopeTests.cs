@@ -19,6 +19,7 @@ public sealed class ScopeTests(ClosedServer server)
     /// <summary>In each request, <c>@</c> stands for a prefix, and <c>TXN</c> for a transaction of the key.</summary>
     [Theory]
     [InlineData("PUT /v1/kv/sorted/@k", "1", 201)]
+    [InlineData("POST TXN/commit", "{'writes':[{'put':{'keyspace':'sorted','key':'@kept','value':'1'}}]}", 200)]
     [InlineData("GET /v1/kv/sorted/@none", null, 404)]
     [InlineData("HEAD /v1/kv/sorted/@none", null, 404)]
     [InlineData("DELETE /v1/kv/sorted/@none", null, 204)]
@@ -189,6 +190,26 @@ public sealed class ScopeTests(ClosedServer server)
             Assert.Equal(403, (await server.SendAsync(other, line)).Status);
             Assert.InRange((await server.SendAsync(owner, line)).Status, 200, 204);
         }
+    }
+
+    [Theory]
+    [InlineData("writer", "b/claimed")]
+    [InlineData("reader", "a/claimed")]
+    public async Task A_claim_neither_delays_nor_reads_a_key_that_its_caller_cannot_write(string role, string key)
+    {
+        var address = $"'keyspace':'sorted','key':'{key}'";
+        await server.SendAsync(server.Admin, $"PUT /v1/kv/sorted/{key}", "1");
+        var secret = await server.CreateAsync(role, Scopes);
+        var polite = (await server.SendAsync(server.Admin, "POST /v1/txn", "{'claim':[]}")).Json["id"];
+        var begun = await server.SendAsync(secret, "POST /v1/txn", "{'claim':[{" + address + "}]}");
+        var commit = await server.SendAsync(
+            server.Admin,
+            $"POST /v1/txn/{polite}/commit",
+            "{'writes':[{'delete':{" + address + "}}]}"
+        );
+
+        Assert.Equal((201, 200), (begun.Status, commit.Status));
+        Assert.Null(begun.Json["claimed"]);
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
-using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Networks;
 
 namespace GrainDb.Simulation.Adversaries;
@@ -35,9 +35,7 @@ internal sealed partial class ScenarioRunner
         else if (cluster.Profile.Scenario == Scenario.ManySplits)
             cluster.Network.Drops = message => IsElectionAfterSplit(message) && _random.Next(4) != 0;
         else if (cluster.Profile.Scenario == Scenario.GivenUp)
-            cluster.Network.Drops = message =>
-                message.Content is string call
-                && call.StartsWith(SimulatedCoordinators.RollBack, StringComparison.Ordinal);
+            cluster.Network.Drops = message => message.Content is CoordinatorCall { Verb: CoordinatorVerb.Rollback };
         else if (cluster.Profile.Leaders == LeaderChoice.Director)
             _process.Start(RunAsync);
     }

@@ -254,12 +254,16 @@ internal sealed record Profile
             Working = TimeSpan.MaxValue,
         };
 
+    /// <summary>Whether nodes drop claims, and choose anchors at random. No promise may depend on either.</summary>
+    public bool SpoilsHints { get; init; } = true;
+
     /// <summary>The product's times on true clocks. Ranges stay loaded, and where they were placed.</summary>
     public static Profile WithFixedRanges(int nodes) =>
         WithUsualTimes(nodes) with
         {
             CatalogVoters = 3,
             BalanceAfter = TimeSpan.MaxValue,
+            SpoilsHints = false,
             UnloadIdleAfter = TimeSpan.MaxValue,
             WallOffset = TimeSpan.Zero,
             MaxDrift = 0,

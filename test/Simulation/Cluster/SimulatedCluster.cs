@@ -8,7 +8,6 @@ using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
-using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Checks;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
@@ -59,9 +58,6 @@ internal sealed class SimulatedCluster : IDisposable
 
     public List<(RangeId Range, string Node, ElectionReason Reason)> Campaigns { get; } = [];
     public List<(RangeId Range, string From, string To, TimeSpan At)> Handovers { get; } = [];
-
-    /// <summary>The node on which each interactive transaction has begun.</summary>
-    public Dictionary<TransactionId, string> TransactionNodes { get; } = [];
 
     /// <summary>Gets the node that begins to write.</summary>
     public Action<string>? OnCatalogWrite { get; set; }

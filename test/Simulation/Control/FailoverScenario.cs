@@ -83,7 +83,7 @@ internal sealed class FailoverScenario(SimulatedCluster cluster)
     private async Task BuildOnLostWriteAsync(NodeProcess node)
     {
         var (timeout, none) = (TimeSpan.FromSeconds(5), CancellationToken.None);
-        var transaction = node.Coordinators.Begin(IsolationLevel.Snapshot);
+        var transaction = node.Begin(IsolationLevel.Snapshot);
         var newest = Encoding.UTF8.GetBytes(_keys.Acknowledged.MaxBy(write => write.Value).Key);
         var read = await transaction.ReadAsync(ControlKeys.Keyspace, newest, timeout, none);
         while (node.Catalog.Current!.Failovers is [] && transaction.KeepAlive() is null)

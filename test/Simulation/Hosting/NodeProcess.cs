@@ -4,9 +4,11 @@ using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
@@ -37,7 +39,7 @@ internal sealed class NodeProcess
         var agreed = new NodeClock(Process, machine.Clocks, random) { IsAgreed = true };
         Timestamps = new(agreed, Profile.MaxClockOffset);
         _health = new(Name, profile.Control, () => profile.DeadNodeTimeout);
-        (Calls, Coordinators) = (new(cluster, this, random), new(cluster, this));
+        Calls = new(cluster, this, random);
         var transport = new SimulatedTransport(cluster, this, random);
         Volume = profile.HasAbsences ? new(disk, () => machine.Absence) : null;
         Node = new(
@@ -70,7 +72,6 @@ internal sealed class NodeProcess
                 TransportOf = transport.Of,
                 Carrier = transport,
                 EventualCarrier = Calls,
-                CoordinatorsOf = _ => Coordinators,
                 Secrets = () => (ulong)random.NextInt64(),
                 OnTransactionAnswered = static (_, _) => { },
                 Profiler = RequestProfiler.None,
@@ -80,6 +81,7 @@ internal sealed class NodeProcess
                     Leaders = host => new WatchedLeaders(cluster, this, host),
                     Catalog = view => new WatchedCatalog(cluster, this, view),
                     Hints = options => profile.Eventual!.Bound(options),
+                    Coordination = context => profile.SpoilsHints ? SpoilHints(context) : context,
                 },
             }
         );
@@ -99,8 +101,6 @@ internal sealed class NodeProcess
     public HybridLogicalClock Timestamps { get; }
 
     public SimulatedCalls Calls { get; }
-
-    public SimulatedCoordinators Coordinators { get; }
 
     public string Name => Machine.Name;
 
@@ -158,7 +158,29 @@ internal sealed class NodeProcess
     /// <summary>The search of a request asks this node to campaign.</summary>
     public void GetRequest(RangeId range) => Process.Start(() => LeaderOf(range).CampaignAsync(ElectionReason.Request));
 
+    /// <summary>Begins a transaction for a script.</summary>
+    public TransactionCoordinator Begin(IsolationLevel isolation)
+    {
+        var id = Requests.Coordinators.DrawId(owner: null);
+        Requests.Open.Begin(id, new(isolation, ReadOnly: false, default, TransactionLimits.MaxDuration));
+        return Requests.Open.Find(id)!;
+    }
+
     public void Trace(string line) => _cluster.World.Trace.Write(_cluster.World, Process, line);
+
+    /// <summary>Drops claims and releases at random. Half of the nodes move anchors without a reason.</summary>
+    private CoordinatorContext SpoilHints(CoordinatorContext context)
+    {
+        var random = _cluster.World.NewRandom($"hints of {Name}");
+        return context with
+        {
+            Contention = random.Next(2) == 0 ? new() { AnchorMargin = -1 } : new(),
+            AskQueue = (range, claim) =>
+                random.Next(claim.Keys is [] ? 32 : 4) == 0
+                    ? Task.FromResult(new ClaimResult())
+                    : context.AskQueue(range, claim),
+        };
+    }
 
     private async Task JoinAsync()
     {

@@ -10,5 +10,5 @@ internal sealed record RangeMessage(RangeId Range, object Content)
 {
     /// <summary>The steps of a commit over several ranges are idempotent, so the network may repeat them.</summary>
     public bool MayRepeat =>
-        Content is RangePrepare or RangeDecide or Resolution[] or RangeCommit { Others.Length: > 0 };
+        Content is RangePrepare or RangeDecide or RangeClaim or Resolution[] or RangeCommit { Others.Length: > 0 };
 }

@@ -87,6 +87,12 @@ internal sealed class SimulatedCalls(SimulatedCluster cluster, NodeProcess own, 
             there.Requests.Memories.SearchAsync(transaction, ranges, fences)
         );
 
+    public Task<bool> CoordinatesAsync(string node, TransactionId transaction) =>
+        AskAsync(node, $"do you coordinate {transaction}", there => there.Requests.Open.Coordinates(transaction));
+
+    public Task<object?> AskCoordinatorAsync(string node, CoordinatorCall call, TimeSpan timeout) =>
+        CallAsync(node, call, there => there.Requests.Open.AnswerAsync(call, timeout));
+
     public Task<NodeReport> ReportAsync(string node) => AskAsync(node, "report", there => there.Node.Endpoint.Report());
 
     public Task<ReplicaSize[]> MeasureAsync(string node) =>

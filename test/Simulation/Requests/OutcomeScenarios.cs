@@ -33,7 +33,7 @@ internal sealed class OutcomeScenarios(SimulatedCluster cluster, RequestHistory 
         Await(home, node => node.Node.Control.Drain.RunAsync(None));
         Await(home, async node =>
         {
-            var transaction = node.Coordinators.Begin(IsolationLevel.Serializable);
+            var transaction = node.Begin(IsolationLevel.Serializable);
             write.Transaction = transaction.Id;
             await transaction.WriteAsync(RequestHistory.Keyspace.Name, write.KeyWrites.Single(), Timeout, None);
         });

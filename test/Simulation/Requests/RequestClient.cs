@@ -1,10 +1,8 @@
-using GrainDb.Engine.Time;
 using GrainDb.Histories;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Clients;
-using GrainDb.Simulation.Hosting;
 using static GrainDb.Simulation.Requests.RequestHistory;
 
 namespace GrainDb.Simulation.Requests;
@@ -140,20 +138,25 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
     }
 
     /// <summary>
-    /// Reads some keys, and replaces the first of them. Each request goes to any node, and sometimes a rollback races
-    /// with the commit.
+    /// Reads some keys, and replaces the first of them. Each request goes to any node, and sometimes a rollback or a
+    /// repetition races with the commit.
     /// </summary>
     private async Task InteractAsync(TimeSpan timeout)
     {
         var invoked = history.Now;
         var isolation = process.Any([IsolationLevel.Serializable, IsolationLevel.Snapshot]);
-        var begun = await process.CallAsync<TransactionView>(process.AnyNode(), "begin", timeout, node =>
-            new(node.Coordinators.Begin(isolation).View)
+        var keys = SomeKeys(most: 3);
+        var options = new TransactionOptions(isolation, ReadOnly: false, default, TransactionLimits.MaxDuration)
+        {
+            Claim = process.Any<ConflictKey[]?>([null, [], [.. keys.Select(key => new ConflictKey(Data, Bytes(key)))]]),
+        };
+        var begun = await process.CallAsync<TransactionBegun>(process.AnyNode(), "begin", timeout, node =>
+            new(node.Requests.Transactions.BeginAsync(options, timeout, None))
         );
-        if (begun is null)
+        if (begun is not { Failure: null })
             return;
         var seen = new List<(string Key, SeenState State)>();
-        foreach (var key in SomeKeys(most: 3))
+        foreach (var key in keys)
         {
             if (await ReadAsync(begun.Id, key, timeout) is not { Failure: null } read)
                 return;
@@ -164,7 +167,9 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
         var replaced = process.Random.Next(1, seen.Count + 1);
         var write = history.Write(process.Name, seen.Take(replaced).Select(each => (each.Key, StillAt(each.State))));
         write.Transaction = begun.Id;
-        foreach (var put in write.KeyWrites)
+        var sent = process.Random.Next(replaced + 1);
+        TransactWrite[] kept = [.. write.KeyWrites.Skip(sent).Select(put => new TransactWrite(Data, put, null))];
+        foreach (var put in write.KeyWrites.Take(sent))
         {
             var taken = await WriteAsync(begun.Id, put, timeout);
             if (
@@ -182,7 +187,8 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
 
         await process.PauseUpToAsync(process.Any([0, 0, 0.5]));
         await Task.WhenAll(
-            CommitAsync(write, timeout),
+            CommitAsync(write, kept, timeout),
+            process.Random.Next(4) == 0 ? CommitAsync(write, kept, timeout) : Task.CompletedTask,
             process.Random.Next(4) == 0 ? RollBackAsync(write, timeout) : Task.CompletedTask
         );
         await FindOutAsync(write, timeout);
@@ -193,35 +199,27 @@ internal sealed class RequestClient(ClientProcess process, RequestHistory histor
 
     private Task<ReadResult?> ReadAsync(TransactionId id, string key, TimeSpan timeout) =>
         process.CallAsync<ReadResult>(process.AnyNode(), $"read {key} in {id}", timeout, node =>
-        {
-            var call = node.Coordinators.CallAsync(
-                "read in",
-                id,
-                new(node.Time, timeout),
-                ReadResult.Failed(SimulatedCoordinators.Missing),
-                (found, left) => found.ReadAsync(Data, Bytes(key), left, None).AsTask()
-            );
-            return new(node.Requests.Outcomes.ReadAsync(id, call));
-        });
+            node.Requests.Transactions.ReadAsync(id, Data, Bytes(key), timeout, None)
+        );
 
     private Task<Refusal?> WriteAsync(TransactionId id, KeyWrite put, TimeSpan timeout) =>
-        process.CallAsync(process.AnyNode(), $"write in {id}", timeout, async node =>
-        {
-            var budget = new TimeBudget(node.Time, timeout);
-            var call = node.Coordinators.CallAsync<Failure?>(
-                "write in",
-                id,
-                budget,
-                SimulatedCoordinators.Missing,
-                (found, left) => found.WriteAsync(Data, put, left, None).AsTask()
-            );
-            return new Refusal(await node.Requests.Outcomes.WriteAsync(id, call, budget, None));
-        });
+        process.CallAsync(process.AnyNode(), $"write in {id}", timeout, async node => new Refusal(
+            await node.Requests.Transactions.WriteAsync(id, Data, put, timeout, None)
+        ));
 
-    private async Task CommitAsync(AtomicWrite write, TimeSpan timeout)
+    private async Task CommitAsync(AtomicWrite write, TransactWrite[] kept, TimeSpan timeout)
     {
         var result = await process.CallAsync<CommitResult>(process.AnyNode(), $"commit {write}", timeout, node =>
-            new(node.Requests.Outcomes.CommitAsync(write.Transaction, apiKeyId: null, idempotency: null, timeout, None))
+            new(
+                node.Requests.Outcomes.CommitAsync(
+                    write.Transaction,
+                    apiKeyId: null,
+                    kept,
+                    idempotency: null,
+                    timeout,
+                    None
+                )
+            )
         );
         if (result is not null)
             history.Answer(write, result.Failure, result.CommitTimestamp);

@@ -111,7 +111,11 @@ internal sealed partial class TransactionClient
         if (_cluster.Profile.Idempotency.IsTight)
         {
             var lifetime = TimeSpan.FromMilliseconds(_random.Next(1, 3000));
-            request = request with { Idempotency = Recorder.NewStamp() with { Lifetime = lifetime } };
+            request = request with
+            {
+                Idempotency = Recorder.NewStamp() with { Lifetime = lifetime },
+                RepeatsExactly = true,
+            };
         }
 
         var result = await TransactAsync(request);
@@ -192,6 +196,7 @@ internal sealed partial class TransactionClient
                 },
             ],
             Idempotency = stamp,
+            RepeatsExactly = true,
         };
         var transaction = Recorder.Others.Begin(
             new ClientTransaction
@@ -246,6 +251,20 @@ internal sealed partial class TransactionClient
                     new Dictionary<string, Timestamp>(),
                     default
                 )
+            );
+        if (outcome == OperationOutcome.Ok && stamp is not null)
+            await ExpectSameAnswerAsync(request, result!);
+    }
+
+    private async Task ExpectSameAnswerAsync(TransactRequest request, TransactResult first)
+    {
+        if (
+            await TransactAsync(request) is { } again
+            && again.Failure is null or { Code: ErrorCode.IdempotencyAnswerDropped or ErrorCode.Internal }
+        )
+            _cluster.Expect(
+                again.CommitTimestamp == first.CommitTimestamp && again.Increments.SequenceEqual(first.Increments),
+                $"{request.Idempotency!.Key} has committed at {first.CommitTimestamp}, and its repetition gets {again}"
             );
     }
 

@@ -34,6 +34,9 @@ internal sealed partial class TransactionClient
     private readonly Random _random;
     private readonly List<Timestamp> _snapshots = [];
 
+    /// <summary>What its last transaction wrote. Keys are few, so a claim of these often fits the next one.</summary>
+    private string[] _written = [];
+
     public TransactionClient(SimulatedCluster cluster, int number)
     {
         _cluster = cluster;
@@ -125,7 +128,18 @@ internal sealed partial class TransactionClient
         TransactionHistory history,
         IsolationLevel isolation,
         bool readOnly = false
-    ) => TransactionSession.BeginAsync(_cluster, _process, AnyNode(), history, isolation, readOnly);
+    ) =>
+        TransactionSession.BeginAsync(
+            _cluster,
+            _process,
+            AnyNode(),
+            history,
+            isolation,
+            readOnly,
+            _random.Next(3) == 0 ? null
+                : _random.Next(2) == 0 ? []
+                : _written
+        );
 
     private async Task EndAsync(TransactionSession session)
     {
@@ -139,6 +153,7 @@ internal sealed partial class TransactionClient
             await session.GiveUpAsync(AnyNode());
         if (session.Outcome == OperationOutcome.Ok)
             Succeeded++;
+        _written = [.. session.Written];
         Recorder.Finish(session.Finish());
     }
 
@@ -167,7 +182,7 @@ internal sealed partial class TransactionClient
             session.Did(TransactionStep.Append(key, element));
         }
 
-        await session.CommitAsync();
+        await session.CommitAsync(isSentTwice: _random.Next(4) == 0);
         await EndAsync(session);
     }
 
@@ -389,7 +404,10 @@ internal sealed partial class TransactionClient
             var (from, to) = (balances.Keys.First(), balances.Keys.Last());
             var amount = Math.Min(1 + _random.Next(30), balances[from]);
             session.Write(from, $"{balances[from] - amount}");
-            session.Write(to, $"{balances[to] + amount}");
+
+            // Now and then the commit must refuse its second write.
+            var condition = _random.Next(8) == 0 ? new WriteCondition(ConditionKind.NotExists, default) : default;
+            session.Write(to, $"{balances[to] + amount}", condition);
         }
         else if (session.IsSound)
         {

@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Engine.Time;
-using GrainDb.Engine.Transactions;
 using GrainDb.Histories;
 using GrainDb.Histories.Isolation;
 using GrainDb.Interfaces.Errors;
@@ -67,7 +66,8 @@ internal sealed class TransactionSession
         Machine node,
         TransactionHistory history,
         IsolationLevel isolation,
-        bool readOnly
+        bool readOnly,
+        IEnumerable<string>? claim = null
     )
     {
         var session = new TransactionSession(
@@ -82,10 +82,16 @@ internal sealed class TransactionSession
                 Invoked = cluster.World.Now,
             }
         );
-        var begun = await session.CallAsync<TransactionCoordinator>(node, "begin", ReadTimeout, there =>
-            new(there.Coordinators.Begin(isolation, readOnly))
+        var options = new TransactionOptions(isolation, readOnly, default, TransactionLimits.MaxDuration)
+        {
+            Claim = claim?.Select(key => new ConflictKey(DataKeyspace.Name, Encoding.UTF8.GetBytes(key))).ToArray(),
+        };
+        var begun = await session.CallAsync<TransactionBegun>(node, "begin", ReadTimeout, there =>
+            readOnly
+                ? new(there.Requests.Open.Begin(there.Requests.Coordinators.DrawId(owner: null), options))
+                : new(there.Requests.Transactions.BeginAsync(options, ReadTimeout, CancellationToken.None))
         );
-        if (begun is null)
+        if (begun is not { Failure: null })
             return session.Broken();
         (session.Id, session._readTimestamp) = (begun.Id, begun.ReadTimestamp);
         session._transaction = session._transaction with { Note = $"{begun.Id} on {node.Name}" };
@@ -102,8 +108,9 @@ internal sealed class TransactionSession
             return (Encoding.UTF8.GetString(own.Value.Span), default);
         var result = await CallAsync(
             $"read {key} for {Id}",
-            transaction =>
-                transaction.ReadAsync(
+            store =>
+                store.ReadAsync(
+                    Id,
                     DataKeyspace.Name,
                     Encoding.UTF8.GetBytes(key),
                     ReadTimeout,
@@ -143,7 +150,7 @@ internal sealed class TransactionSession
         );
         var result = await CallAsync(
             $"scan {prefix} for {Id}",
-            transaction => transaction.ScanAsync(DataKeyspace.Name, query, ReadTimeout, CancellationToken.None),
+            store => store.ScanAsync(Id, DataKeyspace.Name, query, ReadTimeout, CancellationToken.None),
             ReadTimeout + Margin
         );
         if (result is not { Failure: null, ResumeKey: null })
@@ -165,6 +172,9 @@ internal sealed class TransactionSession
         return rows;
     }
 
+    /// <summary>The keys that it has written.</summary>
+    public IEnumerable<string> Written => _writes.Keys;
+
     public bool HasWritten(string key) => _writes.ContainsKey(key);
 
     /// <summary>Notes a step in the history.</summary>
@@ -183,17 +193,16 @@ internal sealed class TransactionSession
 
     /// <summary>Commits.</summary>
     /// <param name="stamp">Makes a repetition one; null for none.</param>
-    public async Task CommitAsync(IdempotencyStamp? stamp = null)
+    /// <param name="isSentTwice">Whether it ignores the first answer, as if that were lost.</param>
+    public async Task CommitAsync(IdempotencyStamp? stamp = null, bool isSentTwice = false)
     {
         if (!IsSound)
             return;
         _hasStamp = stamp is not null;
         _history.Update(_transaction = _transaction with { Steps = [.. _steps] });
-        var result = await CallAsync(
-            $"commit {Id}",
-            transaction => CommitAtAsync(transaction, stamp),
-            CommitTimeout + Margin
-        );
+        if (isSentTwice)
+            await CallAsync($"commit {Id}", store => CommitAtAsync(store, stamp), CommitTimeout + Margin);
+        var result = await CallAsync($"commit {Id}", store => CommitAtAsync(store, stamp), CommitTimeout + Margin);
         if (result is { Failure: { Code: Interfaces.Errors.ErrorCode.TransactionConflict } conflict })
             _conflict = conflict.Detail;
         if (result is { Failure: null })
@@ -272,37 +281,22 @@ internal sealed class TransactionSession
         return this;
     }
 
-    /// <summary>Writes and commits in one call, because no write leaves the node before the commit.</summary>
-    private async ValueTask<CommitResult> CommitAtAsync(TransactionCoordinator transaction, IdempotencyStamp? stamp)
+    private async ValueTask<CommitResult> CommitAtAsync(ITransactionStore store, IdempotencyStamp? stamp)
     {
         if (_cluster.Profile.Scenario == Scenario.GivenUp)
             await _node.Program.Catalog.RefreshAsync(CancellationToken.None).Quietly(); // so it finds the new range
-        foreach (var write in _writes.Values)
-        {
-            if (
-                await transaction.WriteAsync(DataKeyspace.Name, write, CommitTimeout, CancellationToken.None) is
-                { } failure
-            )
-            {
-                await transaction.RollbackAsync(CommitTimeout, CancellationToken.None);
-                return CommitResult.Failed(failure);
-            }
-        }
-
-        return await _node.Program.Requests.Outcomes.CommitAsync(
+        return await store.WriteAndCommitAsync(
             Id,
             apiKeyId: null,
+            [.. _writes.Values.Select(write => new TransactWrite(DataKeyspace.Name, write, Increment: null))],
             stamp,
             CommitTimeout,
             CancellationToken.None
         );
     }
 
-    private Task<T?> CallAsync<T>(string what, Func<TransactionCoordinator, ValueTask<T>> call, TimeSpan timeout)
-        where T : class, IFailable<T> =>
-        CallAsync(_node, what, timeout, node =>
-            node.Coordinators.Find(Id) is { } found ? call(found) : new(T.Failed(SimulatedCoordinators.Missing))
-        );
+    private Task<T?> CallAsync<T>(string what, Func<ITransactionStore, ValueTask<T>> call, TimeSpan timeout)
+        where T : class, IFailable<T> => CallAsync(_node, what, timeout, node => call(node.Requests.Transactions));
 
     private Task<T?> CallAsync<T>(Machine node, string what, TimeSpan timeout, Func<NodeProcess, ValueTask<T>> call)
         where T : class =>

@@ -1,3 +1,4 @@
+using System.Runtime.Loader;
 using BenchmarkDotNet.Running;
 using GrainDb.Benchmarks.Client;
 using GrainDb.Benchmarks.Mvcc;
@@ -28,6 +29,17 @@ if (args is ["lock-figures", var endpoints])
 if (args is ["peer-loads", var keys])
 {
     await PeerLoads.RunAsync(int.Parse(keys), Console.In, Console.Out);
+    return 0;
+}
+
+// test/Measure/compare-transactions.sh runs this.
+if (args is ["transaction-loads"])
+{
+    // The client of an earlier release has a lower version, which only this event may load.
+    if (Environment.GetEnvironmentVariable("GRAINDB_CLIENT") is { } client)
+        AssemblyLoadContext.Default.Resolving += (_, name) =>
+            name.Name == "GrainDb.Client" ? new AssemblyLoadContext("released").LoadFromAssemblyPath(client) : null;
+    await TransactionLoads.RunAsync(Console.In, Console.Out);
     return 0;
 }
 

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Transactions;
-using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
@@ -54,16 +53,8 @@ internal sealed class TransactionRecords(OpenTransactions open)
         }
     }
 
-    /// <summary>
-    /// The transaction is gone if the step has paused for too long. It is also gone if a silo that stops has
-    /// deactivated its grain, or has placed it elsewhere.
-    /// </summary>
+    /// <summary>The transaction is gone if the step has paused for too long, or has caught a conflict.</summary>
     private TransactionCoordinator Find(TransactionId transaction) =>
         open.Find(transaction)
-        ?? throw new GrainDbException(
-            Failure.NotApplied(
-                ErrorCode.Unavailable,
-                $"transaction {transaction} has expired, or the node that runs the step is stopping"
-            )
-        );
+        ?? throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"transaction {transaction} is over"));
 }

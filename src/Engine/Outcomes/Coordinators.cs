@@ -1,0 +1,188 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
+using GrainDb.Engine.Time;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+
+namespace GrainDb.Engine.Outcomes;
+
+/// <summary>
+/// Begins interactive transactions on this node, and takes each call to the node that the transaction's id names.
+/// <para>
+/// Invariant: no two transactions get the same id. A node never draws a timestamp twice, and uses no id that would
+/// also name another node that it knows.
+/// </para>
+/// </summary>
+internal sealed class Coordinators(
+    CoordinatorContext context,
+    OpenTransactions open,
+    TransactionRegions regions,
+    INodes nodes,
+    ICatalog catalog,
+    ITransactionFronts? fronts,
+    TimeProvider time
+)
+{
+    /// <summary>Waits for the claim, if there is one, and then takes the snapshot.</summary>
+    public async Task<TransactionBegun> BeginAsync(
+        TransactionOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (TransactionCoordinator.CheckBegin(options, context.Clock.Now()) is { } invalid)
+            return TransactionBegun.Failed(invalid);
+        if (!context.Clock.TryReceive(options.Seen))
+            return TransactionBegun.Failed(SeenInFuture(options.Seen));
+        var (budget, areAllNew) = (new TimeBudget(time, timeout), context.AreAllNodesNew());
+        options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
+        var claim = options is { ReadOnly: false, Claim: [_, ..] keys }
+            ? await Claim.TakeAsync(context, keys.Select(key => (key, false)), budget, cancellationToken)
+            : null;
+        var begun = open.Begin(DrawId(options.Owner), options, claim);
+        if (begun.Failure is not null)
+        {
+            claim?.Dispose();
+            return begun;
+        }
+
+        if (
+            (areAllNew || fronts is null || await fronts.TryOpenAsync(begun.Id, budget))
+            && !cancellationToken.IsCancellationRequested
+        )
+            return begun with { TakesWrites = areAllNew };
+        await open.AnswerAsync(new(begun.Id, CoordinatorVerb.Rollback), budget.Left);
+        cancellationToken.ThrowIfCancellationRequested();
+        return TransactionBegun.Failed(OpenTransactions.Taken);
+    }
+
+    /// <summary>Returns the id of a transaction that begins here and now, for an API key or for none.</summary>
+    public TransactionId DrawId(string? owner)
+    {
+        while (true)
+        {
+            var id = TransactionOrigin.WithNode(context.NewId(), nodes.Self);
+            if (FindOtherNode(id) is not null)
+                continue;
+            return owner is null ? id
+                : catalog.Current is { } view
+                    ? TransactionOwner.Sign(id, view.Catalog.DatabaseId, TransactionOwner.AnyNode, owner)
+                : TransactionOwner.Mark(id, owner);
+        }
+    }
+
+    /// <inheritdoc cref="TransactionRegions.IsCutOff"/>
+    public bool IsCutOff(TransactionId transaction) => regions.IsCutOff(transaction);
+
+    /// <summary>Whether no node that answers will decide a transaction. False for one of another region.</summary>
+    public async Task<bool> IsOrphanAsync(TransactionId transaction)
+    {
+        if (!regions.IsCoordinatorInRegion(transaction))
+            return false;
+        var asked = nodes.Health.Up.Where(name => !nodes.Health[name].IsRemote).Select(CoordinatesAsync).ToList();
+        while (asked.Count > 0)
+        {
+            var answered = await Task.WhenAny(asked);
+            if (await answered)
+                return false;
+            asked.Remove(answered);
+        }
+
+        return true;
+
+        async Task<bool> CoordinatesAsync(string name)
+        {
+            try
+            {
+                return await nodes.UnlessSilentAsync(name, nodes.CoordinatesAsync(name, transaction));
+            }
+            catch (Exception exception) when (nodes.IsCallFailure(exception))
+            {
+                return false;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Sends a call once. It can fail as the calls of <see cref="INodes"/> do. If the transaction's node is gone, the
+    /// answer is that there is no such transaction.
+    /// </summary>
+    /// <exception cref="CoordinatorSilentException">Only a silent node may have the transaction.</exception>
+    public async Task<T> AskAsync<T>(CoordinatorCall call, TimeBudget budget, CancellationToken cancellationToken) =>
+        (T)
+            (
+                await (
+                    NeedsFront(call)
+                        ? fronts!.AskAsync(call, budget, cancellationToken)
+                        : AskByIdAsync(call, budget, cancellationToken)
+                )
+            )!;
+
+    /// <summary>The same without the transaction's grain.</summary>
+    public Task<object?> AskByIdAsync(CoordinatorCall call, TimeBudget budget, CancellationToken cancellationToken) =>
+        open.Contains(call.Transaction) ? open.AnswerAsync(call, budget.LeftForCallee).WaitAsync(cancellationToken)
+        : FindOtherNode(call.Transaction) is { } node && nodes.Health[node] is { IsUp: true } or { IsCutOff: true }
+            ? AskNodeAsync(node, call, budget, cancellationToken)
+        : Task.FromResult(call.NotFound());
+
+    /// <summary>
+    /// The id of a node of 0.4.0 names no node, and its commit brings no writes. And only its own region knows whether
+    /// a node is gone whose link is down.
+    /// </summary>
+    private bool NeedsFront(CoordinatorCall call) =>
+        fronts is not null
+        && call.Writes is []
+        && !open.Contains(call.Transaction)
+        && (
+            !context.AreAllNodesNew()
+            || (
+                !regions.IsCoordinatorInRegion(call.Transaction)
+                && !(FindOtherNode(call.Transaction) is { } node && nodes.IsUp(node))
+            )
+        );
+
+    private string? FindOtherNode(TransactionId id)
+    {
+        foreach (var (name, _) in nodes.Health.Nodes)
+        {
+            if (name != nodes.Self && TransactionOrigin.Names(id, name))
+                return name;
+        }
+
+        return null;
+    }
+
+    private async Task<object?> AskNodeAsync(
+        string node,
+        CoordinatorCall call,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        var asking = nodes
+            .AskCoordinatorAsync(node, call, budget.LeftForCallee)
+            .WaitAsync(budget.Left, time, cancellationToken);
+
+        // The link tells of a cut between regions. A killed node refuses at once.
+        if (
+            nodes.Health[node].IsRemote
+            || (
+                await nodes.EndsBeforeSilenceAsync(node, asking)
+                && !(asking.IsFaulted && nodes.Health[node].IsSuspected)
+            )
+        )
+            return await asking;
+        asking.Abandon();
+        throw new CoordinatorSilentException(call.Transaction);
+    }
+
+    private static Failure SeenInFuture(Timestamp seen) =>
+        Failure.NotApplied(
+            ErrorCode.InvalidRequest,
+            $"the session has seen {seen}, which is too far ahead of this node's clock; "
+                + "use a token from an answer of this database, or leave it out"
+        );
+}

@@ -1,0 +1,104 @@
+using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace GrainDb.Engine.Tests.Transactions;
+
+/// <summary>Each letter is a key. A capital one is claimed as shared.</summary>
+public sealed class KeyQueueTests
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly KeyQueue _queue;
+    private bool _hasEnded;
+
+    public KeyQueueTests() => _queue = new(_time, () => _hasEnded);
+
+    [Fact]
+    public void A_claim_gets_all_its_keys_at_once_and_the_clock_of_the_last_holder()
+    {
+        Assert.True(Holds(1, "a"));
+        var both = Enter(2, "ab");
+        Assert.True(Holds(3, "b"));
+        Release(1);
+        Assert.False(both.IsCompleted);
+        Release(3);
+
+        Assert.Equal(new ClaimResult { Clock = new(3), HasWaited = true }, both.Answered());
+        Release(2);
+        Assert.Equal(0, _queue.Count);
+    }
+
+    [Fact]
+    public void Shared_claims_exclude_only_others()
+    {
+        Assert.Equal([true, true, false], [Holds(1, "A"), Holds(2, "A"), Holds(3, "a")]);
+        Release(1);
+        Assert.False(Holds(3, "a"));
+        Release(2);
+        Assert.Equal([true, false], [Holds(3, "a"), Holds(4, "A")]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_waiter_that_was_overtaken_often_blocks_later_ones_unless_its_holder_is_slow(bool isSlow)
+    {
+        Assert.Equal([true, false], [Holds(1, "a"), Holds(2, "ab")]);
+        for (var i = 0; i < KeyQueue.MaxOvertakes; i++)
+        {
+            Assert.True(Holds(3, "b"));
+            Release(3);
+        }
+
+        Assert.False(Holds(3, "b"));
+        if (isSlow)
+            Pass(TimeSpan.FromMilliseconds(100));
+        Release(1);
+        Assert.Equal([!isSlow, isSlow], [Holds(2, "ab"), Holds(3, "b")]);
+    }
+
+    [Fact]
+    public void Holders_lapse_and_waiters_give_up()
+    {
+        var claims = Enumerable.Range(1, 5).Select(id => Enter(id, "a")).ToList();
+        Pass(KeyQueue.LongestHold);
+        Assert.Equal([true, true, false, false, false], claims.Select(claim => claim.IsCompleted));
+        Pass(KeyQueue.LongestWait - KeyQueue.LongestHold);
+        Assert.All(claims, claim => Assert.True(claim.IsCompleted));
+        Assert.Equal(0, _queue.Count);
+    }
+
+    [Fact]
+    public void Nobody_waits_beyond_the_bound_or_after_the_leader_has_ended()
+    {
+        var claims = Enumerable.Range(1, KeyQueue.MaxWaitersOfKey + 5).Select(id => Enter(id, "a")).ToList();
+        Assert.Equal(KeyQueue.MaxWaitersOfKey, claims.Count(claim => !claim.IsCompleted));
+        _hasEnded = true;
+        Pass(TimeSpan.FromMilliseconds(100));
+        Assert.All(claims, claim => Assert.True(claim.IsCompleted));
+    }
+
+    private void Pass(TimeSpan time)
+    {
+        for (var step = TimeSpan.FromMilliseconds(100); time > TimeSpan.Zero; time -= step)
+            _time.Advance(step);
+    }
+
+    private bool Holds(int id, string keys) => Enter(id, keys).IsCompleted;
+
+    private void Release(int id) => Enter(id, "").Answered();
+
+    private Task<ClaimResult> Enter(int id, string keys) =>
+        _queue
+            .AnswerAsync(
+                new(
+                    new(default, (ulong)id),
+                    [.. keys.Select(key => new ClaimedKey(char.ToUpperInvariant(key), char.IsUpper(key)))],
+                    new Timestamp((ulong)id)
+                )
+            )
+            .AsTask();
+}

@@ -1,0 +1,174 @@
+#!/usr/bin/env bash
+# Transactions of GrainDb beside those of PostgreSQL, through GrainDb.Client and Npgsql: three processes each on
+# loopback, with TLS and a quorum, in turn in one run. The balances are checked after each round.
+#
+#   dotnet build -c Release && test/Measure/compare-transactions.sh [CASE...]
+#
+# delegate  two gets and two puts over two ranges, among 10 000 accounts; PostgreSQL locks with FOR UPDATE
+# busy      the same among 20 accounts       named  with TransactionOptions.Claim       lone  delegate, with one task
+# transfer  one round trip among 10 000      contended  among 20
+# tpcb      one round trip with 10 branches, 100 tellers and a history, each in its own table or keyspace
+#
+# Prints medians of ROUNDS (3) rounds of SECS (4) seconds with 64 tasks, and what a commit costs all nodes. Before that,
+# all cases take turns for WARM (120) seconds. BASE_PORT (28100), CONFIGURATION (Release), BINARY.
+# SIDES (postgres graindb spread): `spread` has a client at each node. With BEFORE, the program of the last release:
+# `before` is that with its client, `old-nodes` with today's client, and `old-client` is its client on today's nodes.
+# `mixed` gives half of the tasks to each client, and prints the old one's rounds too.
+# Needs Debian's postgresql and openssl. For Linux.
+# Exit codes: 0 done, 2 wrong use, any other: something failed.
+set -euo pipefail
+shopt -s inherit_errexit
+
+repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+built=bin/${CONFIGURATION:-Release}/net10.0
+base=${BASE_PORT:-28100}
+declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named few" [lone]="delegate many"
+    [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -")
+declare -A servers=([postgres]=postgres [graindb]=graindb [spread]=graindb [mixed]=graindb [old-client]=graindb
+    [before]=before [old-nodes]=before)
+declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
+read -ra cases <<<"${*:-delegate busy named tpcb transfer contended lone}"
+read -ra sides <<<"${SIDES:-postgres graindb spread}"
+usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
+for each in "${cases[@]}"; do [ -n "${work[$each]:-}" ] || usage; done
+for side in "${sides[@]}"; do [ -n "${servers[$side]:-}" ] || usage; done
+[[ -n ${BEFORE:-} || ! ${sides[*]} =~ before|old|mixed ]] || usage
+# shellcheck source=test/Measure/compare/peers.sh
+. "$repository/test/Measure/compare/peers.sh"
+
+# One process runs all rounds of a client, so that its code stays compiled.
+start_client() { # name directory
+    local to from
+    mkfifo "$scratch/$1".{in,out}
+    "$2/GrainDb.Benchmarks" transaction-loads <"$scratch/$1.in" >"$scratch/$1.out" &
+    exec {to}>"$scratch/$1.in" {from}<"$scratch/$1.out"
+    asks[$1]=$to answers[$1]=$from
+}
+
+ask() { # servers node path options...
+    curl -fsS --cacert "$scratch/$1/ca.pem" -H "Authorization: Bearer $(cat "$scratch/$1/admin.key")" "${@:4}" \
+        "https://127.0.0.1:$((port[$1] + $2))$3"
+}
+
+is_balanced() {
+    [[ $(ask "$1" 0 /v1/operations) == *'"kind":"rebalance","node":null,"state":"done"'* ]] &&
+        ask "$1" 1 /health/ready && ask "$1" 2 /health/ready
+}
+
+start_nodes() { # servers program
+    local node table first=${port[$1]}
+    "$2" init --data "$scratch/$1"
+    for node in 0 1 2; do
+        start "$1" "$2" --node "node$((node + 1))" --data "$scratch/$1" --auth keys --gateway-port 0 \
+            --http "https://127.0.0.1:$((first + node))" --silo-port $((first + 3 + node)) \
+            --cluster-port $((first + 6 + node)) --join "127.0.0.1:$((first + 6))" --token-file "$scratch/$1/join.token"
+    done
+    await is_balanced "$1"
+    for table in many few; do ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{"splitKeys":["k1"]}'; done
+    for table in accounts tellers branches history; do ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{}'; done
+}
+
+start_postgres_with_tls() {
+    local files=$scratch/postgres/0/server
+    start_postgres $((base + 20)) 1GB
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+        -keyout "$files.key" -out "$files.crt" 2>&1
+    chown --reference="$scratch/postgres/0" "$files".*
+    sql -c 'ALTER SYSTEM SET ssl = on' -c 'SELECT pg_reload_conf()'
+    PGSSLMODE=require await sql -c 'SELECT 1'
+}
+
+connection() { # side
+    local name=${servers[$1]} access all
+    if [ "$name" = postgres ]; then
+        echo -n "Host=127.0.0.1;Port=$postgres_port;Username=postgres;SslMode=Require;"
+        echo "MaxAutoPrepare=20;NoResetOnClose=true"
+        return
+    fi
+    access=";Key=$(cat "$scratch/$name/admin.key");CA=$scratch/$name/ca.pem"
+    all=$(urls "${port[$name]}" | sed s/http/https/g)
+    [ "$1" != spread ] || all=${all//,/$access|}
+    echo "$all$access"
+}
+
+load() { # side work tasks seconds: prints commits, their rate, p99, the slowest, and runs for a commit
+    local client=new line request
+    request="${servers[$1]} $(connection "$1") $2"
+    [[ ! $1 =~ before|old-client ]] || client=old
+    if [ "$1" = mixed ]; then
+        for client in old new; do echo "$request $((($3 + 1) / 2)) $4 shared" >&"${asks[$client]}"; done
+        read -r line <&"${answers[old]}"
+        echo "old client: commits, a second, p99, slowest, runs: $line" >&2
+    else
+        echo "$request $3 $4 alone" >&"${asks[$client]}"
+    fi
+    read -r line <&"${answers[$client]}"
+    echo "$line"
+}
+
+counts() { # servers: HTTP requests, records, flushes, messages and KB of all nodes so far
+    local node
+    [ "$1" != postgres ] || return 0
+    for node in 0 1 2; do ask "$1" $node /metrics; done | awk '
+        { sub(/\{.*\}/, ""); sum[$1] += $2 }
+        END {
+            printf "%.0f %.0f %.0f %.0f %.0f\n", sum["http_server_request_duration_seconds_count"],
+                sum["graindb_wal_batch_size_sum"], sum["graindb_wal_fsync_duration_seconds_count"],
+                sum["orleans_messaging_sent_messages_size_bytes_count"],
+                sum["dotnet_gc_heap_total_allocated_bytes_total"] / 1000
+        }'
+}
+
+# The old client names no keys, and two clients cannot check each other's deposits.
+can_run() { [[ ! $2/$1 =~ named/(before|old-client|mixed)|tpcb/mixed ]]; } # side case
+
+measure() { # side case seconds
+    local first line tasks=64
+    [ "$2" != lone ] || tasks=1
+    first=$(counts "${servers[$1]}")
+    line=$(load "$1" "${work[$2]}" $tasks "$3")
+    echo "$line $first $(counts "${servers[$1]}")" | awk '{
+        printf "%s %s %s %s", $2, $3, $4, $5
+        for (i = 6; i <= 10; i++) printf " %s", (NF > 5 ? sprintf("%.1f", ($(i + 5) - $i) / $1) : "-")
+        print ""
+    }'
+}
+
+start_client new "$repository/test/Tools/Benchmarks/$built"
+if [ -n "${BEFORE:-}" ]; then
+    cp -r "$repository/test/Tools/Benchmarks/$built" "$scratch/client"
+    rm "$scratch/client/GrainDb.Client.dll"
+    GRAINDB_CLIENT=$(dirname "$BEFORE")/GrainDb.Client.dll start_client old "$scratch/client"
+fi
+mapfile -t started < <(for side in "${sides[@]}"; do echo "${servers[$side]}"; done | sort -u)
+for name in "${started[@]}"; do
+    case $name in
+        postgres) start_postgres_with_tls ;;
+        before) start_nodes before "$BEFORE" ;;
+        graindb) start_nodes graindb "${BINARY:-$repository/src/Silo/$built/graindb}" ;;
+    esac
+    load "$name" "fill -" 1 0
+done >/dev/null
+for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do
+    for each in "${cases[@]}"; do
+        for name in "${started[@]}"; do
+            load "$name" "${work[${each/named/busy}]}" 64 "$([ "$name" = postgres ] && echo 1 || echo 5)"
+        done
+    done
+done >/dev/null
+
+row() { printf '%-10s %-11s %8s %10s %7s %7s %5s %8s %7s %7s %8s %6s\n' "$@"; }
+echo "$(nproc) cores, medians of ${ROUNDS:=3} rounds of ${SECS:=4} s"
+row case side "a second" this/first "p99 ms" slowest runs requests records flushes messages KB
+for each in "${cases[@]}"; do
+    mapfile -t able < <(for side in "${sides[@]}"; do ! can_run "$side" "$each" || echo "$side"; done)
+    for round in $(seq "$ROUNDS"); do
+        for side in $(rotated "$round" "${able[@]}"); do measure "$side" "$each" "$SECS" >>"$scratch/$each $side"; done
+    done
+    for side in "${able[@]}"; do
+        mapfile -t medians < <(for column in {1..9}; do median "$scratch/$each $side" "$column"; done)
+        row "$each" "$side" "${medians[0]}" \
+            "$(awk "BEGIN { printf \"%.2f\", ${medians[0]} / $(median "$scratch/$each ${able[0]}" 1) }")" \
+            "${medians[@]:1}"
+    done
+done

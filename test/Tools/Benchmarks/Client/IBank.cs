@@ -1,0 +1,18 @@
+namespace GrainDb.Benchmarks.Client;
+
+/// <summary>The same transactions on each database. A table has balances by number, and all begin at zero.</summary>
+internal interface IBank : IDisposable
+{
+    Task CreateAsync(string table, int rows);
+
+    Task<long[]> ReadAsync(string table);
+
+    /// <summary>Reads two balances, and writes them back with one unit moved. Returns how often that ran.</summary>
+    Task<int> ReadAndTransferAsync(string table, int from, int to, bool namesKeys);
+
+    /// <summary>Moves one unit in one round trip.</summary>
+    Task TransferAsync(string table, int from, int to);
+
+    /// <summary>TPC-B in one round trip: adds one unit to three balances, and a row to the history.</summary>
+    Task DepositAsync(int account, int teller, int branch);
+}

@@ -1,0 +1,80 @@
+using Npgsql;
+
+namespace GrainDb.Benchmarks.Client;
+
+/// <summary>Locks rows in their order, so nothing runs twice. The connection string has statements prepared.</summary>
+internal sealed class PostgresBank(string connection) : IBank
+{
+    private readonly NpgsqlDataSource _source = NpgsqlDataSource.Create(connection);
+
+    public Task CreateAsync(string table, int rows) =>
+        RunAsync(
+            Statement(
+                $"CREATE TABLE {table} (id serial PRIMARY KEY, balance bigint CHECK (balance >= {int.MinValue}))"
+            ),
+            Statement($"INSERT INTO {table} SELECT generate_series(0, {rows - 1}), 0")
+        );
+
+    public async Task<long[]> ReadAsync(string table)
+    {
+        await using var command = _source.CreateCommand($"SELECT array(SELECT balance FROM {table} ORDER BY id)");
+        return (long[])(await command.ExecuteScalarAsync())!;
+    }
+
+    public async Task<int> ReadAndTransferAsync(string table, int from, int to, bool namesKeys)
+    {
+        await using var open = await _source.OpenConnectionAsync();
+        await using var transaction = await open.BeginTransactionAsync();
+        var (low, high, by) = from < to ? (from, to, -1) : (to, from, 1);
+        var (read, write) = (
+            $"SELECT balance FROM {table} WHERE id = $1 FOR UPDATE",
+            $"UPDATE {table} SET balance = $2 WHERE id = $1"
+        );
+        var (first, second) = ((long)(await AskAsync(read, low))!, (long)(await AskAsync(read, high))!);
+        await AskAsync(write, low, first + by);
+        await AskAsync(write, high, second - by);
+        await transaction.CommitAsync();
+        return 1;
+
+        async Task<object?> AskAsync(string sql, params long[] values)
+        {
+            await using var batch = new NpgsqlBatch(open) { BatchCommands = { Statement(sql, values) } };
+            return await batch.ExecuteScalarAsync();
+        }
+    }
+
+    public Task TransferAsync(string table, int from, int to) =>
+        from < to
+            ? RunAsync(Add(table, from, -1), Add(table, to, 1))
+            : RunAsync(Add(table, to, 1), Add(table, from, -1));
+
+    public Task DepositAsync(int account, int teller, int branch) =>
+        RunAsync(
+            Add("accounts", account, 1),
+            Add("tellers", teller, 1),
+            Add("branches", branch, 1),
+            Statement("INSERT INTO history (balance) VALUES (1)")
+        );
+
+    public void Dispose() => _source.Dispose();
+
+    private static NpgsqlBatchCommand Add(string table, int row, int amount) =>
+        Statement($"UPDATE {table} SET balance = balance + $2 WHERE id = $1 RETURNING balance", row, amount);
+
+    private static NpgsqlBatchCommand Statement(string sql, params long[] values)
+    {
+        var command = new NpgsqlBatchCommand(sql);
+        foreach (var value in values)
+            command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = value });
+        return command;
+    }
+
+    /// <summary>A batch is one transaction and one round trip.</summary>
+    private async Task RunAsync(params NpgsqlBatchCommand[] statements)
+    {
+        await using var batch = _source.CreateBatch();
+        foreach (var statement in statements)
+            batch.BatchCommands.Add(statement);
+        await batch.ExecuteNonQueryAsync();
+    }
+}

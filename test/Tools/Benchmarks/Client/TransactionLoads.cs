@@ -1,0 +1,123 @@
+using System.Diagnostics;
+
+namespace GrainDb.Benchmarks.Client;
+
+/// <summary>
+/// Transactions through the .NET clients of GrainDb and PostgreSQL. Each line of the input asks for a round: client,
+/// connection string, work, table, tasks, seconds, and whether it has the table alone. A failed call or a wrong
+/// balance ends the program.
+/// </summary>
+internal static class TransactionLoads
+{
+    private static readonly Dictionary<string, int> Rows = new(StringComparer.Ordinal)
+    {
+        ["many"] = 10_000,
+        ["few"] = 20,
+        ["accounts"] = 10_000,
+        ["tellers"] = 100,
+        ["branches"] = 10,
+        ["history"] = 0,
+    };
+
+    public static async Task RunAsync(TextReader input, TextWriter output)
+    {
+        var banks = new Dictionary<string, IBank>(StringComparer.Ordinal);
+        while (
+            (await input.ReadLineAsync())?.Split(' ')
+                is [var kind, var connection, var work, var table, var tasks, var seconds, var use]
+        )
+        {
+            if (!banks.TryGetValue(connection, out var bank))
+                banks[connection] = bank =
+                    kind == "postgres" ? new PostgresBank(connection) : new GrainDbBank(connection);
+            foreach (var (name, rows) in work == "fill" ? Rows : [])
+                await bank.CreateAsync(name, rows);
+            await output.WriteLineAsync(
+                work == "fill"
+                    ? "filled"
+                    : await RoundAsync(bank, work, table, int.Parse(tasks), int.Parse(seconds), isAlone: use == "alone")
+            );
+        }
+
+        foreach (var bank in banks.Values)
+            bank.Dispose();
+    }
+
+    private static async Task<string> RoundAsync(
+        IBank bank,
+        string work,
+        string table,
+        int tasks,
+        int seconds,
+        bool isAlone
+    )
+    {
+        var expected = new Dictionary<string, long[]>(StringComparer.Ordinal);
+        foreach (var name in work == "tpcb" ? ["accounts", "tellers", "branches"] : new[] { table })
+            expected[name] = await bank.ReadAsync(name);
+        var report = await MeasureAsync(work == "tpcb" ? DepositAsync : TransferAsync, tasks, seconds);
+        foreach (var (name, balances) in expected)
+        {
+            var found = await bank.ReadAsync(name);
+            if (isAlone ? !found.SequenceEqual(balances) : found.Sum() != balances.Sum())
+                throw new InvalidOperationException($"the balances of {name} are not those of the commits");
+        }
+
+        return report;
+
+        int Add(string name, int row, int amount)
+        {
+            Interlocked.Add(ref expected[name][row], amount);
+            return row;
+        }
+
+        async Task<int> DepositAsync()
+        {
+            await bank.DepositAsync(
+                Add("accounts", Any("accounts"), 1),
+                Add("tellers", Any("tellers"), 1),
+                Add("branches", Any("branches"), 1)
+            );
+            return 1;
+        }
+
+        // Even and odd rows lie in different ranges.
+        async Task<int> TransferAsync()
+        {
+            var from = Add(table, Any(table), -1);
+            var to = Add(table, (Any(table) & ~1) | (~from & 1), 1);
+            if (work != "transfer")
+                return await bank.ReadAndTransferAsync(table, from, to, namesKeys: work == "named");
+            await bank.TransferAsync(table, from, to);
+            return 1;
+        }
+    }
+
+    private static int Any(string table) => Random.Shared.Next(Rows[table]);
+
+    /// <returns>Commits, commits a second, the p99 and the slowest in ms, and runs for a commit.</returns>
+    private static async Task<string> MeasureAsync(Func<Task<int>> transact, int tasks, int seconds)
+    {
+        var (clock, runs) = (Stopwatch.StartNew(), 0);
+        var ofTasks = await Task.WhenAll(
+            Enumerable
+                .Range(0, tasks)
+                .Select(async _ =>
+                {
+                    var took = new List<double>();
+                    while (clock.Elapsed is var began && began.TotalSeconds < seconds)
+                    {
+                        var ran = await transact();
+                        Interlocked.Add(ref runs, ran);
+                        took.Add((clock.Elapsed - began).TotalMilliseconds);
+                    }
+
+                    return took;
+                })
+        );
+        clock.Stop();
+        var all = ofTasks.SelectMany(took => took).Order().ToList();
+        return $"{all.Count} {all.Count / clock.Elapsed.TotalSeconds:0} {all[(int)(all.Count * 0.99)]:0} "
+            + $"{all[^1]:0} {(double)runs / all.Count:0.00}";
+    }
+}
