@@ -1,8 +1,10 @@
 using System.Net;
+using System.Security.Authentication;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Time;
 
 namespace GrainDb.Backups.S3;
 
@@ -10,19 +12,25 @@ namespace GrainDb.Backups.S3;
 /// Calls one bucket, within time limits, and words its failures. The texts of the store and the SDK can repeat a key,
 /// so no exception of theirs gets out. Blocks.
 /// </summary>
-internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials) : IDisposable
+internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials, WholeAnswers http) : IDisposable
 {
     /// <summary>The SDK's own time limit ends with the headers of an answer.</summary>
     public static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The SDK repeats after throttling, a 5xx or a failed connection, but not after a broken body.</summary>
-    private const int MaxAttempts = 2;
+    /// <summary>How long a call is repeated after its first failure: as long as a job waits for a range.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    /// <summary>The same for a call that a job can do without, and for an address that has never answered.</summary>
+    private static readonly TimeSpan BriefPatience = TimeSpan.FromSeconds(2);
+
+    private static readonly Backoff Pauses = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(4));
 
     private readonly Lazy<AmazonS3Client> _client = new(
-        () => Connect(address, credentials),
+        () => Connect(address, credentials, http),
         LazyThreadSafetyMode.PublicationOnly
     );
     private volatile bool _isDisposed;
+    private volatile bool _hasAnswered;
 
     public string Bucket => address.Bucket;
 
@@ -30,8 +38,14 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
     public static TimeSpan TimeoutFor(long bytes) => UsualTimeout + TimeSpan.FromSeconds(bytes >> 20);
 
     /// <summary>Makes a call that is harmless to repeat. <paramref name="action"/> follows the word "cannot".</summary>
-    public T Run<T>(string action, TimeSpan timeout, Func<IAmazonS3, CancellationToken, Task<T>> call)
+    public T Run<T>(
+        string action,
+        TimeSpan timeout,
+        Func<IAmazonS3, CancellationToken, Task<T>> call,
+        bool isBrief = false
+    )
     {
+        var failingSince = 0L;
         for (var attempt = 1; ; attempt++)
         {
             using var limit = new CancellationTokenSource(timeout);
@@ -39,15 +53,33 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
                 var token = limit.Token;
-                return Task.Run(() => call(_client.Value, token), token).WaitAsync(token).GetAwaiter().GetResult();
+                var answer = Task.Run(() => call(_client.Value, token), token)
+                    .WaitAsync(token)
+                    .GetAwaiter()
+                    .GetResult();
+                _hasAnswered = true;
+                return answer;
             }
             catch (Exception exception) when (exception is not OutOfMemoryException)
             {
-                if (attempt == MaxAttempts || exception is not (OperationCanceledException or IOException))
+                if (exception is AmazonServiceException { StatusCode: >= HttpStatusCode.OK })
+                    _hasAnswered = true;
+                if (attempt == 1)
+                    failingSince = TimeProvider.System.GetTimestamp();
+                var patience = isBrief || !_hasAnswered ? BriefPatience : Patience;
+                if (!MayPass(exception) || TimeProvider.System.GetElapsedTime(failingSince) >= patience)
                     throw Translate(exception, $"{address}: cannot {action}: {Explain(exception, timeout)}");
             }
+
+            // The pool replaces a thread that waits for a task, but not one that sleeps.
+            Task.Delay(Pauses.After(attempt, Random.Shared.NextDouble()), CancellationToken.None)
+                .GetAwaiter()
+                .GetResult();
         }
     }
+
+    public static bool IsNotImplemented(AmazonServiceException refusal) =>
+        refusal is { ErrorCode: "NotImplemented" } or { StatusCode: HttpStatusCode.NotImplemented };
 
     public void Dispose()
     {
@@ -56,17 +88,19 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             _client.Value.Dispose();
     }
 
-    private static AmazonS3Client Connect(BucketAddress address, AWSCredentials? credentials)
+    private static AmazonS3Client Connect(BucketAddress address, AWSCredentials? credentials, WholeAnswers http)
     {
         // Many other stores refuse the SDK's trailing checksums. Parts have Content-MD5, and backups their own checks.
         var config = new AmazonS3Config
         {
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
             ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            HttpClientFactory = http,
+            MaxErrorRetry = 1, // with it, the SDK corrects its region or its clock
         };
         if (address.Endpoint is not null)
         {
-            (config.ServiceURL, config.ForcePathStyle) = (address.Endpoint, true);
+            (config.ServiceURL, config.ForcePathStyle) = (address.ServiceUrl, !address.HasBucketInHost);
             config.AuthenticationRegion = address.Region
                 ?? Environment.GetEnvironmentVariable("AWS_REGION")
                 ?? "us-east-1";
@@ -75,6 +109,22 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             config.RegionEndpoint = RegionEndpoint.GetBySystemName(address.Region);
         return credentials is null ? new(config) : new(credentials, config);
     }
+
+    private static bool MayPass(Exception exception) =>
+        exception switch
+        {
+            AmazonServiceException { ErrorCode: "RequestTimeout" or "SlowDown" or "InternalError" } => true,
+            AmazonServiceException { StatusCode: >= HttpStatusCode.MultipleChoices } refusal => !IsNotImplemented(
+                refusal
+            )
+                && refusal.StatusCode
+                    is >= HttpStatusCode.InternalServerError
+                        or HttpStatusCode.TooManyRequests
+                        or HttpStatusCode.RequestTimeout,
+            HttpRequestException { InnerException: AuthenticationException } => false,
+            OperationCanceledException or TimeoutException or HttpRequestException or IOException => true,
+            _ => exception.InnerException is { } inner && MayPass(inner),
+        };
 
     private static Exception Translate(Exception exception, string message) =>
         exception switch
@@ -89,6 +139,8 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
         {
             AmazonServiceException { StatusCode: >= HttpStatusCode.OK } refusal => Explain(refusal),
             OperationCanceledException or TimeoutException => $"no answer within {timeout.TotalSeconds} s",
+            HttpRequestException { InnerException: AuthenticationException tls } =>
+                $"TLS failed; for a private authority, set SSL_CERT_FILE: {tls.Message}",
             HttpRequestException or IOException => $"the connection failed: {exception.GetBaseException().Message}",
             AmazonClientException when exception.Message.Contains("credentials", StringComparison.OrdinalIgnoreCase) =>
                 "the AWS SDK finds no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give it a role",
@@ -107,6 +159,8 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             "AccessDenied" => "access is denied; check the keys and their permissions",
             "PermanentRedirect" or "AuthorizationHeaderMalformed" => "the bucket is in another region; check S3Region",
             "RequestTimeTooSkewed" => "the clocks of this machine and the store differ too much",
+            "SecondLevelDomainForbidden" or "PathStyleDomainForbidden" =>
+                "the store needs the bucket in its host name; write S3Endpoint as https://{bucket}.HOST",
             "PreconditionFailed" => "another backup has taken the name",
             { Length: <= 64 } code when code.All(char.IsAsciiLetter) =>
                 $"the store answers {(int)refusal.StatusCode} {code}",

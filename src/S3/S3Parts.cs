@@ -9,10 +9,13 @@ namespace GrainDb.Backups.S3;
 /// Cuts a backup into the parts of a multipart upload. It holds at most two in memory: the present one, and the
 /// beginning of the one with the mark. After a rewind, new parts replace those with the same numbers.
 /// </summary>
-internal sealed class S3Parts(S3Calls calls, string key, string uploadId) : IBackupSink
+internal sealed class S3Parts(S3Calls calls, string key, string uploadId, int size) : IBackupSink
 {
     /// <summary>S3's bound.</summary>
     private const int MaxParts = 10_000;
+
+    private const int MinSize = 8 << 20;
+    private const int MaxSize = 128 << 20;
 
     private readonly MemoryStream _present = new();
     private int _markedPart;
@@ -25,9 +28,9 @@ internal sealed class S3Parts(S3Calls calls, string key, string uploadId) : IBac
     {
         while (!bytes.IsEmpty)
         {
-            if (_present.Length == SizeOf(Sent.Count))
+            if (_present.Length == size)
                 Send();
-            var (size, length) = (SizeOf(Sent.Count), (int)_present.Length);
+            var length = (int)_present.Length;
             var count = Math.Min(bytes.Length, size - length);
             if (length + count > size / 8)
                 _present.Capacity = size; // doubling would overshoot
@@ -55,16 +58,18 @@ internal sealed class S3Parts(S3Calls calls, string key, string uploadId) : IBac
     public void Dispose() => _present.Dispose();
 
     /// <summary>
-    /// The backup's size is not known beforehand. Parts double from 8 to 128 MiB, after each thousand.
+    /// Some stores need equal parts, so the size is chosen beforehand. It allows four times the expected bytes.
     /// </summary>
-    private static int SizeOf(int index) => 8 << (20 + Math.Min(index / 1000, 4));
+    public static int SizeFor(long expectedBytes) => (int)Math.Clamp(4 * expectedBytes / MaxParts, MinSize, MaxSize);
 
     [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that all stores verify")]
     private void Send()
     {
+        if (Sent.Count == MaxParts && size < MaxSize)
+            throw new UploadTooSmallException((long)MaxParts * size);
         if (Sent.Count == MaxParts)
             throw new IOException(
-                $"{key} is above {Enumerable.Range(0, MaxParts).Sum(index => (long)SizeOf(index)) >> 30} GiB, "
+                $"{key} is above {((long)MaxParts * size) >> 30} GiB, "
                     + "the most for one backup in S3; back up to a directory"
             );
         var (bytes, length, number) = (_present.GetBuffer(), (int)_present.Length, Sent.Count + 1);

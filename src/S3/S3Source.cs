@@ -11,13 +11,13 @@ namespace GrainDb.Backups.S3;
 /// </summary>
 internal sealed class S3Source(S3Calls calls, string key) : IBackupSource
 {
-    private const int EdgeBytes = 32 << 10;
+    private const int EdgeBytes = 8 << 10;
     private const int ReadAheadBytes = 4 << 20;
 
     private Window? _head;
     private Window? _last;
 
-    public long Length => (_head ??= Fetch(0, EdgeBytes)).ObjectLength;
+    public long Length => (_head ??= Fetch(0, EdgeBytes, isBrief: true)).ObjectLength;
 
     public int Read(long offset, Span<byte> destination, long upTo)
     {
@@ -25,8 +25,8 @@ internal sealed class S3Source(S3Calls calls, string key) : IBackupSource
         var window =
             _head?.Has(offset, end) == true ? _head
             : _last?.Has(offset, end) == true ? _last
-            : end == _head?.ObjectLength ? Fetch(Math.Clamp(end - EdgeBytes, 0, offset), end)
-            : Fetch(offset, Math.Max(end, Math.Min(upTo, offset + ReadAheadBytes)));
+            : end == _head?.ObjectLength ? Fetch(Math.Clamp(end - EdgeBytes, 0, offset), end, isBrief: true)
+            : Fetch(offset, Math.Max(end, Math.Min(upTo, offset + ReadAheadBytes)), isBrief: upTo == 0);
         if (!ReferenceEquals(window, _head))
             _last = window;
         var rest = window.Bytes.AsSpan((int)Math.Min(offset - window.Offset, window.Bytes.Length));
@@ -37,31 +37,39 @@ internal sealed class S3Source(S3Calls calls, string key) : IBackupSource
 
     public void Dispose() => (_head, _last) = (null, null);
 
-    private Window Fetch(long from, long end) =>
-        calls.Run($"read {key}", S3Calls.TimeoutFor(end - from), async (s3, token) =>
-        {
-            try
+    private Window Fetch(long from, long end, bool isBrief) =>
+        calls.Run(
+            $"read {key}",
+            S3Calls.TimeoutFor(end - from),
+            async (s3, token) =>
             {
-                var request = new GetObjectRequest
+                try
                 {
-                    BucketName = calls.Bucket,
-                    Key = key,
-                    ByteRange = new(from, end - 1),
-                };
-                using var answer = await s3.GetObjectAsync(request, token);
-                var range = answer.ContentRange is { Length: > 0 } text ? ContentRangeHeaderValue.Parse(text) : null;
-                if ((range?.From ?? 0) != from)
-                    throw new IOException("the store has sent other bytes than those of the request");
-                var length = range?.Length ?? answer.ContentLength;
-                var bytes = new byte[Math.Min(end, length) - from];
-                await answer.ResponseStream.ReadExactlyAsync(bytes, token);
-                return new Window(from, bytes, length);
-            }
-            catch (AmazonS3Exception refusal) when (refusal.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
-            {
-                return new Window(from, [], from);
-            }
-        });
+                    var request = new GetObjectRequest
+                    {
+                        BucketName = calls.Bucket,
+                        Key = key,
+                        ByteRange = new(from, end - 1),
+                    };
+                    using var answer = await s3.GetObjectAsync(request, token);
+                    var range = answer.ContentRange is { Length: > 0 } text
+                        ? ContentRangeHeaderValue.Parse(text)
+                        : null;
+                    if ((range?.From ?? 0) != from)
+                        throw new IOException("the store has sent other bytes than those of the request");
+                    var length = range?.Length ?? answer.ContentLength;
+                    var bytes = new byte[Math.Min(end, length) - from];
+                    await answer.ResponseStream.ReadExactlyAsync(bytes, token);
+                    return new Window(from, bytes, length);
+                }
+                catch (AmazonS3Exception refusal)
+                    when (refusal.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+                {
+                    return new Window(from, [], from);
+                }
+            },
+            isBrief
+        );
 
     private sealed record Window(long Offset, byte[] Bytes, long ObjectLength)
     {

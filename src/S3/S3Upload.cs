@@ -1,3 +1,5 @@
+using System.Net;
+using Amazon.S3;
 using Amazon.S3.Model;
 using GrainDb.Engine.Backups;
 
@@ -20,7 +22,7 @@ internal sealed class S3Upload : IBackupUpload
     private readonly string _uploadId;
     private bool _isPublished;
 
-    public S3Upload(S3Calls calls, string key, Guid id)
+    public S3Upload(S3Calls calls, string key, Guid id, int partBytes)
     {
         (_calls, _key, _backupId) = (calls, key, id.ToString("N"));
         var request = new InitiateMultipartUploadRequest
@@ -33,7 +35,7 @@ internal sealed class S3Upload : IBackupUpload
         _uploadId = calls
             .Run($"begin {key}", S3Calls.UsualTimeout, (s3, token) => s3.InitiateMultipartUploadAsync(request, token))
             .UploadId;
-        _parts = new(calls, key, _uploadId);
+        _parts = new(calls, key, _uploadId, partBytes);
         Writer = new(_parts);
     }
 
@@ -43,8 +45,11 @@ internal sealed class S3Upload : IBackupUpload
     {
         try
         {
-            calls.Run($"abort the upload of {key}", S3Calls.UsualTimeout, (s3, token) =>
-                s3.AbortMultipartUploadAsync(calls.Bucket, key, uploadId, token)
+            calls.Run(
+                $"abort the upload of {key}",
+                S3Calls.UsualTimeout,
+                (s3, token) => s3.AbortMultipartUploadAsync(calls.Bucket, key, uploadId, token),
+                isBrief: true
             );
         }
         catch (FileNotFoundException)
@@ -53,29 +58,26 @@ internal sealed class S3Upload : IBackupUpload
         }
     }
 
+    /// <summary>Only the stored object proves success: a store can answer 200, and fail afterwards.</summary>
     public void Publish()
     {
-        var request = new CompleteMultipartUploadRequest
-        {
-            BucketName = _calls.Bucket,
-            Key = _key,
-            UploadId = _uploadId,
-            PartETags = _parts.Sent,
-            IfNoneMatch = "*",
-        };
         try
         {
-            _calls.Run($"complete {_key}", CompleteTimeout, (s3, token) =>
-                s3.CompleteMultipartUploadAsync(request, token)
-            );
+            if (!TryComplete(condition: "*") && FindStoredId() is null)
+                TryComplete(condition: null);
         }
         catch (IOException)
         {
             // If an answer was lost, the repeated request finds the name taken, or the upload gone.
-            if (!IsStored())
+            if (FindStoredId() != _backupId)
                 throw;
         }
 
+        if (FindStoredId() is var stored && stored != _backupId)
+            throw new BackupStoreException(
+                $"cannot complete {_key}: "
+                    + (stored is null ? "the store has not stored it" : "another backup has taken the name")
+            );
         _isPublished = true;
     }
 
@@ -93,18 +95,38 @@ internal sealed class S3Upload : IBackupUpload
         }
     }
 
-    private bool IsStored()
-    {
-        try
+    /// <returns>False if the store knows no conditions.</returns>
+    private bool TryComplete(string? condition) => _calls.Run($"complete {_key}", CompleteTimeout, async (s3, token) =>
         {
-            var stored = _calls.Run($"read {_key}", S3Calls.UsualTimeout, (s3, token) =>
-                s3.GetObjectMetadataAsync(_calls.Bucket, _key, token)
-            );
-            return stored.Metadata[IdHeader] == _backupId;
-        }
-        catch (IOException)
+            try
+            {
+                var request = new CompleteMultipartUploadRequest
+                {
+                    BucketName = _calls.Bucket,
+                    Key = _key,
+                    UploadId = _uploadId,
+                    PartETags = _parts.Sent,
+                    IfNoneMatch = condition,
+                };
+                await s3.CompleteMultipartUploadAsync(request, token);
+                return true;
+            }
+            catch (AmazonS3Exception refusal) when (condition is not null && S3Calls.IsNotImplemented(refusal))
+            {
+                return false;
+            }
+        });
+
+    /// <returns>The id of the backup that has the name; empty for another object, and null for none.</returns>
+    private string? FindStoredId() => _calls.Run<string?>($"read {_key}", S3Calls.UsualTimeout, async (s3, token) =>
         {
-            return false;
-        }
-    }
+            try
+            {
+                return (await s3.GetObjectMetadataAsync(_calls.Bucket, _key, token)).Metadata[IdHeader] ?? "";
+            }
+            catch (AmazonS3Exception refusal) when (refusal.StatusCode == HttpStatusCode.NotFound)
+            {
+                return null;
+            }
+        });
 }

@@ -53,6 +53,12 @@ public sealed class GrainDbOptions
     /// <summary>The schedule keeps every moment that young restorable; seven days by default.</summary>
     public TimeSpan BackupKeep { get; set; } = BackupSchedule.DefaultKeep;
 
+    /// <summary>
+    /// Keeps grains and providers away from a new database until <c>graindb restore</c> has restored everything into
+    /// it, through <see cref="HttpPort"/>. It has no effect on a database that was restored.
+    /// </summary>
+    public bool AwaitRestore { get; set; }
+
     /// <summary>The URL of the store for an <c>s3://</c> address; null for AWS.</summary>
     public string? S3Endpoint { get; set; }
 

@@ -61,7 +61,7 @@ public static class GrainDbSilo
         services.AddPart<PermissionCheck>();
         AddNode(silo, node, storage, options);
         if (options.HttpPort is { } port)
-            services.AddHostedService(provider => new LoopbackHttp(provider, port));
+            services.AddHostedService(provider => new LoopbackHttp(provider, port, options.AwaitRestore));
         if (options.OnLost is { } onLost)
             LossReport.Register(services, onLost);
         return silo;
@@ -80,6 +80,9 @@ public static class GrainDbSilo
         services.AddSingleton<IOwnNodeRows, NodeRows>();
         services.AddPart<UserGrains>();
         services.AddSingleton<IConfigureGrainContextProvider>(provider => provider.GetRequiredService<UserGrains>());
+        services.AddSingleton(provider =>
+            ActivatorUtilities.CreateInstance<SiloReadiness>(provider, options.AwaitRestore)
+        );
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeAccess>(provider, options.Timeout));
         services.AddSingleton(provider => new LocalDatabase(provider.GetRequiredService<NodeAccess>()));
     }

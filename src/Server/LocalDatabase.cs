@@ -185,14 +185,15 @@ public sealed class LocalDatabase
         new(await LeaseKeeper.GrantAsync(new NodeLeaseCalls(_node), ttl, key: null, cancellationToken));
 
     /// <summary>
-    /// Completes when the node has joined the database. A new database waits for all bootstrap nodes.
+    /// Completes when the node has joined the database. A new database waits for all bootstrap nodes, and for
+    /// the restore of <see cref="GrainDbOptions.AwaitRestore"/>.
     /// </summary>
     public Task WaitUntilReadyAsync(CancellationToken cancellationToken = default) =>
-        _node.Cluster.WaitUntilReadyAsync(cancellationToken);
+        _node.Readiness.WaitAsync(cancellationToken);
 
     /// <summary>Returns why the node cannot serve now, or null if it can. Use it in a readiness probe.</summary>
     public Task<string?> WhyNotReadyAsync(CancellationToken cancellationToken = default) =>
-        _node.Cluster.GetReadinessAsync(cancellationToken);
+        _node.Readiness.WhyNotAsync(cancellationToken);
 
     private static bool MayRunAgain(Failure failure) =>
         failure.Outcome == Outcome.NotApplied && (failure.Retryable || failure.Code == ErrorCode.TransactionExpired);

@@ -4,7 +4,6 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
-using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
@@ -19,14 +18,14 @@ internal sealed class NodeAccess(
     IKeyValueStore keys,
     ITransactionStore transactions,
     IKeyspaceCatalog keyspaces,
-    IClusterView cluster,
+    SiloReadiness readiness,
     IServiceProvider services,
     TimeSpan timeout
 )
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
 
-    private readonly Task _ready = cluster.WaitUntilReadyAsync(CancellationToken.None);
+    private readonly Task _ready = readiness.WaitAsync(CancellationToken.None);
     private volatile Failure? _refusal;
 
     public IKeyValueStore Keys => keys;
@@ -40,7 +39,7 @@ internal sealed class NodeAccess(
 
     public TimeProvider Time => services.GetRequiredService<TimeProvider>();
 
-    public IClusterView Cluster => cluster;
+    public SiloReadiness Readiness => readiness;
 
     public ILeaseStore Leases => services.GetRequiredService<ILeaseStore>();
 
@@ -146,7 +145,7 @@ internal sealed class NodeAccess(
         }
         catch (TimeoutException)
         {
-            if (await cluster.GetReadinessAsync(cancellationToken) is { } reason)
+            if (await readiness.WhyNotAsync(cancellationToken) is { } reason)
                 throw new GrainDbException(
                     Failure.NotApplied(ErrorCode.Unavailable, $"the node is not ready: {reason}")
                 );

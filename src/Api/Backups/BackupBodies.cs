@@ -40,6 +40,9 @@ internal sealed record RestoreBody
 
     [Description("A new name for this keyspace.")]
     public string? As { get; init; }
+
+    [Description("Whose backups latest means, if several databases have some: eight digits, as the list shows them.")]
+    public string? Database { get; init; }
 }
 
 /// <summary>Reads these bodies as strictly as <see cref="Requests.JsonBody"/> says.</summary>

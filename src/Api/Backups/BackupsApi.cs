@@ -43,7 +43,10 @@ internal sealed class BackupsApi(IBackups backups, ApiOptions options)
         return Accepted(
             context,
             await backups.BeginRestoreAsync(
-                new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As)),
+                new(from, at, CheckKeyspace("keyspace", body.Keyspace), CheckKeyspace("as", body.As))
+                {
+                    Database = body.Database,
+                },
                 stamp,
                 deadline.Token
             )

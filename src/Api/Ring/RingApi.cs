@@ -38,6 +38,8 @@ public sealed record NodeList(IReadOnlyList<NodeView> Nodes)
     {
         if (Backups?.LastError is { } error)
             yield return $"the last backup failed: {error}";
+        if (Backups?.Damage is { } damage)
+            yield return $"a full backup is needed, because {damage}";
         if (Backups?.ShortRetention is [_, ..] keyspaces)
             yield return $"BackupEvery is not below the retention of {string.Join(", ", keyspaces)}, "
                 + "so some moments cannot be restored";

@@ -21,7 +21,7 @@ internal sealed class ListBackupsVerb()
             return ExitCode.Success;
         }
 
-        using (var backups = context.Output.Table("BACKUP", "TIME", "SIZE", "SINCE", "LEFT OUT"))
+        using (var backups = context.Output.Table("BACKUP", "TIME", "SIZE", "SINCE", "LEFT OUT", "DATABASE"))
         {
             foreach (var backup in list.Items("backups"))
                 backups.Add(
@@ -29,7 +29,8 @@ internal sealed class ListBackupsVerb()
                     Shown.Time(backup.Member("time").GetDateTimeOffset()),
                     Shown.Size(backup.Number("bytes")),
                     backup.Text("since"),
-                    string.Join(',', backup.Items("leftOut"))
+                    string.Join(',', backup.Items("leftOut")),
+                    backup.Text("database")
                 );
         }
 
@@ -48,6 +49,18 @@ internal sealed class ListBackupsVerb()
                     job.Text("state"),
                     Shown.Size(job.Number("bytes")),
                     job.Text("error")
+                );
+        }
+
+        if (list.Items("spans").Count > 0)
+            context.Output.Line();
+        using (var spans = context.Output.Table("DATABASE", "RESTORES FROM", "TO"))
+        {
+            foreach (var span in list.Items("spans"))
+                spans.Add(
+                    span.Text("database"),
+                    Shown.Time(span.Member("from").GetDateTimeOffset()),
+                    Shown.Time(span.Member("to").GetDateTimeOffset())
                 );
         }
 

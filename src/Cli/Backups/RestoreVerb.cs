@@ -20,6 +20,11 @@ internal sealed class RestoreVerb : Verb
         HelpName = "NAME",
     };
     private readonly Option<string> _as = OptionTypes.Text("--as", "NAME", "A new name for this keyspace.");
+    private readonly Option<string> _database = OptionTypes.Text(
+        "--database",
+        "ID",
+        "Whose backups latest means, as `graindb backup list` shows it."
+    );
     private readonly Option<bool> _noWait = Jobs.NoWait();
 
     public RestoreVerb()
@@ -35,20 +40,23 @@ internal sealed class RestoreVerb : Verb
         Add(_at);
         Add(_keyspace);
         Add(_as);
+        Add(_database);
         Add(_noWait);
     }
 
     protected override async Task<int> RunAsync(VerbContext context, CancellationToken cancellationToken)
     {
-        var body = new
+        var body = new Dictionary<string, object?>(StringComparer.Ordinal)
         {
-            From = context.Get(_from),
-            At = context.Get(_at),
-            Keyspace = context.Get(_keyspace),
-            As = context.Get(_as),
+            ["from"] = context.Get(_from),
+            ["at"] = context.Get(_at),
+            ["keyspace"] = context.Get(_keyspace),
+            ["as"] = context.Get(_as),
         };
+        if (context.Get(_database) is { } database) // a server of an earlier version refuses the member, even as null
+            body["database"] = database;
         var job = await context.Connection.ChangeAsync(HttpMethod.Post, "/v1/admin/restore", body, cancellationToken);
-        if (body is { At: not null, Keyspace: null })
+        if (context.Get(_at) is not null && context.Get(_keyspace) is null)
             context.Output.Note("Eventual keyspaces have no history: they get the content that the backup read.");
         return await Jobs.FollowAsync(context, job, !context.Get(_noWait), cancellationToken);
     }

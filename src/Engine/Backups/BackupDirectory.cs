@@ -70,7 +70,7 @@ public sealed class BackupDirectory(IWalFileSystem files, string path) : IBackup
     IReadOnlyList<StoredBackup> IBackupStore.List() =>
         [.. Names().Select(name => new StoredBackup(name, StampOf(name)))];
 
-    IBackupUpload IBackupStore.BeginUpload(BackupLink backup) => new Upload(this, backup);
+    IBackupUpload IBackupStore.BeginUpload(BackupLink backup, long expectedBytes) => new Upload(this, backup);
 
     void IBackupStore.DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now)
     {

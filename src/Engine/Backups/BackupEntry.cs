@@ -7,6 +7,14 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
 {
     public string Name => Link.Name;
 
+    /// <summary>The whole id signs transaction ids, so answers show only its beginning.</summary>
+    public string DatabaseName => Database.ToString("N")[..8];
+
+    public IReadOnlyList<BackupOrigin> RestoredFrom { get; init; } = [];
+
+    /// <summary>From this moment on, it has every moment of all its keyspaces.</summary>
+    public Timestamp HistoryFrom { get; init; }
+
     public bool IsScheduled => Name == BackupSchedule.NameAt(Timestamp);
 
     public long Bytes { get; init; }
@@ -15,6 +23,9 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
 
     /// <summary>When each of <see cref="Keyspaces"/> was created.</summary>
     public IReadOnlyList<Timestamp> KeyspacesCreatedAt { get; init; } = [];
+
+    /// <summary>Those of <see cref="Keyspaces"/> that it has up to their deletion.</summary>
+    public IReadOnlyList<string> Deleted { get; init; } = [];
 
     public IReadOnlyList<string> LeftOut { get; init; } = [];
 
@@ -35,6 +46,8 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
             Bytes = parts.Sum(part => part.Blocks.Length),
             Keyspaces = [.. parts.Select(part => part.Keyspace.Name)],
             LeftOut = manifest.LeftOut,
+            RestoredFrom = manifest.RestoredFrom,
+            Deleted = [.. parts.Where(part => part.IsDeletedAt(manifest.Timestamp)).Select(part => part.Keyspace.Name)],
             HasKeys = parts.Any(part => !part.Keyspace.IsSystem && part.Blocks.Length > 0),
             KeyspacesCreatedAt = [.. parts.Select(part => part.Keyspace.CreatedAt)],
             FullParts =

@@ -16,6 +16,8 @@ internal static class BackupFaults
         PruneAnyDatabase = new(),
         // A chain goes although an operator's backup continues it.
         PruneContinued = new(),
+        // A backup continues the newest file that has its database's id.
+        ContinueAnyHistory = new(),
         // A backup continues a chain that lacks a file.
         ContinueBroken = new();
 }

@@ -57,8 +57,19 @@ public sealed class BackupFile
             yield return block;
         }
 
-        if (Convert.ToHexStringLower(hash.GetHashAndReset()) != part.Blocks.Sha256)
-            throw Damaged($"the blocks from byte {part.Blocks.Offset} on are not those of its manifest");
+        RequireHash(part.Blocks, hash);
+    }
+
+    internal void RequireHash(BackupExtent blocks, IncrementalHash hash)
+    {
+        if (Convert.ToHexStringLower(hash.GetHashAndReset()) != blocks.Sha256)
+            throw Damaged($"the blocks from byte {blocks.Offset} on are not those of its manifest");
+    }
+
+    internal void ReadExactly(long offset, Span<byte> destination)
+    {
+        using var file = _open();
+        Read(file, offset, destination, upTo: offset + destination.Length);
     }
 
     internal InvalidDataException Damaged(string why) => new($"{FileName} is damaged: {why}");
@@ -71,7 +82,7 @@ public sealed class BackupFile
             throw new InvalidDataException(
                 $"{FileName} is cut short, damaged at its end, or no backup: it lacks the end mark"
             );
-        if (!Read(file, 0, BackupFormat.Header.Length).AsSpan().SequenceEqual(BackupFormat.Header))
+        if (!BackupFormat.IsHeader(Read(file, 0, BackupFormat.Header.Length)))
             throw new InvalidDataException(
                 $"{FileName} is damaged at its beginning, or a newer version of the program wrote it"
             );
@@ -110,9 +121,14 @@ public sealed class BackupFile
     private byte[] Read(IBackupSource file, long offset, int length, long upTo = 0)
     {
         var bytes = new byte[length];
-        return file.Read(offset, bytes, upTo) == length
-            ? bytes
-            : throw new InvalidDataException($"{FileName} is cut short before byte {offset + length}");
+        Read(file, offset, bytes, upTo);
+        return bytes;
+    }
+
+    private void Read(IBackupSource file, long offset, Span<byte> destination, long upTo)
+    {
+        if (file.Read(offset, destination, upTo) != destination.Length)
+            throw new InvalidDataException($"{FileName} is cut short before byte {offset + destination.Length}");
     }
 
     private sealed class FileSource(IWalFile file) : IBackupSource

@@ -22,4 +22,12 @@ internal static class BackupFormat
     public static ReadOnlySpan<byte> Header => "GRAINBK1"u8;
 
     public static ReadOnlySpan<byte> End => "GRAINEND"u8;
+
+    /// <summary>
+    /// Of a file that may have changes of sagas, or deleted keyspaces. 0.4.0 would restore those wrongly.
+    /// </summary>
+    public static ReadOnlySpan<byte> HeaderOf050 => "GRAINBK2"u8;
+
+    public static bool IsHeader(ReadOnlySpan<byte> bytes) =>
+        bytes.SequenceEqual(Header) || bytes.SequenceEqual(HeaderOf050);
 }

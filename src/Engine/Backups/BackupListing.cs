@@ -1,3 +1,6 @@
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
+
 namespace GrainDb.Engine.Backups;
 
 /// <summary>The backups of a store at one time, and their chains. Pure.</summary>
@@ -34,6 +37,26 @@ internal sealed class BackupListing
     {
         for (var place = _places[entry.Link]; place is not null; place = place.Previous)
             yield return place.Entry;
+    }
+
+    /// <summary>The times of which the backups have every moment, by database, the oldest first.</summary>
+    public IEnumerable<BackupSpan> Spans()
+    {
+        var complete = Entries.Where(entry => IsWhole(entry) && entry.LeftOut.Count == 0);
+        foreach (var backups in complete.GroupBy(entry => entry.DatabaseName, StringComparer.Ordinal))
+        {
+            var spans = new List<(Timestamp From, Timestamp To)>();
+            foreach (var entry in backups.OrderBy(entry => entry.HistoryFrom))
+            {
+                if (spans is [.., var last] && entry.HistoryFrom <= last.To)
+                    spans[^1] = (last.From, Timestamp.Later(last.To, entry.Timestamp));
+                else
+                    spans.Add((entry.HistoryFrom, entry.Timestamp));
+            }
+
+            foreach (var (from, to) in spans)
+                yield return new(backups.Key, from.ToTime(), to.ToTime());
+        }
     }
 
     private sealed record Place(BackupEntry Entry, Place? Previous, BackupEntry First);

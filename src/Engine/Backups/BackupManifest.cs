@@ -21,7 +21,15 @@ public sealed record BackupManifest(
 {
     /// <summary>Keyspaces that existed, and that its request has left out.</summary>
     public IReadOnlyList<string> LeftOut { get; init; } = [];
+
+    /// <summary>The database from which this one was restored, then that one's origin, and so on.</summary>
+    public IReadOnlyList<BackupOrigin> RestoredFrom { get; init; } = [];
 }
+
+/// <summary>What a restore of everything has taken.</summary>
+/// <param name="Database">The saved database.</param>
+/// <param name="At">The restored moment.</param>
+public sealed record BackupOrigin(Guid Database, Timestamp At);
 
 /// <summary>Names an earlier backup in the same directory.</summary>
 /// <param name="Name">Its name.</param>
@@ -53,6 +61,11 @@ public sealed record BackupPart(
 
     /// <summary>Of an eventual keyspace whose replicas agreed, see <see cref="PartitionDigests"/>; else null.</summary>
     public string? Digest { get; init; }
+
+    /// <summary>When the keyspace was deleted; zero if it was not.</summary>
+    public Timestamp DeletedAt { get; init; }
+
+    internal bool IsDeletedAt(Timestamp at) => !DeletedAt.IsZero && DeletedAt <= at;
 }
 
 /// <summary>A time whose writes a forced failover has taken back. Backups from before it may have them.</summary>

@@ -27,6 +27,12 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     /// <summary>How long after a backup the versions wait for the next one, which may be overdue by then.</summary>
     private static readonly TimeSpan Handover = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long sagas and deleted keyspaces wait for a backup: the default retention.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
+
+    /// <summary>A deleted keyspace blocks its name and its disk space, so it outlasts only so many failures.</summary>
+    private const int MaxFailuresOfDeleted = 3;
+
     public static string TimeName(Timestamp at) =>
         at.ToTime().ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture);
 
@@ -55,8 +61,12 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
         var ended = own.Where(job => job.EndedAt <= now + MaxSkew && IsScheduled(job)).OrderBy(MomentOf).ToList();
         var saved = ended.FindLast(job => job.State == BackupJobState.Done);
         var savedUpTo = saved is null ? Timestamp.Zero : MomentOf(saved);
-        if (running is not null)
-            return Timestamp.Later(savedUpTo, MomentOf(ended.LastOrDefault(running)).Add(-retention));
+        var retried =
+            ended is [.., { State: BackupJobState.Failed } failed] && now - failed.EndedAt < RetryPause + Handover
+                ? failed
+                : null;
+        if ((running ?? retried) is { } attempt)
+            return Timestamp.Later(savedUpTo, MomentOf(ended.LastOrDefault(attempt)).Add(-retention));
         return now - saved?.EndedAt < Handover || jobs.Any(DelaysSchedule) ? savedUpTo : Timestamp.Max;
 
         // A schedule that had paused for longer than the retention is switched off, or has its gap already.
@@ -66,7 +76,39 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
             && (job.EndedAt is not { } end || (now - end).Duration() < Handover);
     }
 
-    public bool IsDue(IReadOnlyList<BackupJob> jobs, DateTimeOffset now) =>
+    /// <summary>
+    /// The same for sagas. Their retention is too short to tell the changes since a backup. So they keep those for as
+    /// long as other keyspaces would, and a database without backups pays nothing.
+    /// </summary>
+    public static Timestamp SagasCollectableUpTo(IReadOnlyList<BackupJob> jobs, string keyspace, DateTimeOffset now)
+    {
+        var last = LastSuccess(jobs);
+        return jobs.Where(job => job is { Kind: BackupJobKind.Backup, State: BackupJobState.Done })
+            .Where(job => (job.Id == last?.Id || !IsScheduled(job)) && now - job.EndedAt < MaxWait)
+            .Select(MomentOf)
+            .Append(CollectableUpTo(jobs, keyspace, MaxWait, now))
+            .Min();
+    }
+
+    /// <summary>Whether a deleted keyspace no longer waits for the backup that would save its last changes.</summary>
+    public static bool GivesUpDeleted(IReadOnlyList<BackupJob> jobs, Timestamp deletedAt, DateTimeOffset now) =>
+        jobs.All(job => job.State != BackupJobState.Running)
+        && (
+            jobs.Count(job => IsScheduled(job) && job.State == BackupJobState.Failed && MomentOf(job) > deletedAt)
+                >= MaxFailuresOfDeleted
+            || (now - deletedAt.ToTime() > MaxWait && jobs.All(job => now - job.EndedAt > RetryPause + Handover))
+        );
+
+    /// <summary>The backup that the schedule continues.</summary>
+    public static BackupJob? LastSuccess(IEnumerable<BackupJob> jobs) =>
+        jobs.Where(job => job.State == BackupJobState.Done && IsScheduled(job)).MaxBy(MomentOf);
+
+    public static Timestamp MomentOf(BackupJob job) =>
+        Timestamp.TryParse(job.Timestamp, out var at) ? at : Timestamp.Zero;
+
+    public static BackupLink LinkOf(BackupJob job) => new(job.Backup, Guid.Parse(job.Id));
+
+    public bool IsDue(IReadOnlyList<BackupJob> jobs, DateTimeOffset now, bool hasDeleted = false) =>
         jobs.All(job => job.State != BackupJobState.Running)
         && jobs.Where(job => IsScheduled(job) && job.StartedAt <= now + MaxSkew).MaxBy(job => job.StartedAt) switch
         {
@@ -74,22 +116,45 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
             { State: BackupJobState.Failed } failed when failed.EndedAt > now + MaxSkew => true,
             { State: BackupJobState.Failed } failed => now - failed.EndedAt
                 >= (Every < RetryPause ? Every : RetryPause),
-            var done => now - done.StartedAt >= Every,
+            var done => hasDeleted || now - done.StartedAt >= Every,
         };
 
     /// <summary>
-    /// The chain that a backup continues, the newest first; empty for a full one. An operator's full backup ends the
-    /// chain too, because operators take one when the older files no longer fit the data.
+    /// The chain that a backup continues, the newest first; empty for a full one. Only the catalog's last success
+    /// belongs to this history for certain, because every copy of the disks has the database's id. An operator's full
+    /// backup ends the chain, because operators take one when the older files no longer fit the data. After a failure,
+    /// a chain that is over goes on once more, so that a full backup that keeps failing leaves no gap.
     /// </summary>
-    public IReadOnlyList<BackupEntry> ChainToContinue(BackupListing listing, Guid database, Timestamp at) =>
-        listing.Entries.LastOrDefault(entry =>
-            entry.Database == database && entry.Timestamp < at && (entry.IsScheduled || entry.Since is null)
-        )
-            is { IsScheduled: true } newest
-        && (listing.IsWhole(newest) || BackupFaults.ContinueBroken)
-        && listing.FirstOf(newest).Timestamp.Add(FullEvery) > at
+    public IReadOnlyList<BackupEntry> ChainToContinue(
+        BackupListing listing,
+        IReadOnlyList<BackupJob> jobs,
+        Timestamp at,
+        DateTimeOffset? damageFoundAt = null
+    )
+    {
+        var link = LastSuccess(jobs) is { } success ? LinkOf(success) : null;
+        if (listing.Entries.LastOrDefault(entry => entry.Link == link && entry.Timestamp < at) is not { } saved)
+            return [];
+        var later = listing
+            .Entries.Where(entry =>
+                entry.Database == saved.Database && entry.Timestamp > saved.Timestamp && entry.Timestamp < at
+            )
+            .ToList();
+        var newest = BackupFaults.ContinueAnyHistory ? later.FindLast(entry => entry.IsScheduled) ?? saved : saved;
+        var hasFailed = jobs.Any(job =>
+            IsScheduled(job) && job.State == BackupJobState.Failed && MomentOf(job) > saved.Timestamp
+        );
+        return
+            (listing.IsWhole(newest) || BackupFaults.ContinueBroken)
+            && later.TrueForAll(entry => entry.IsScheduled || entry.Since is not null)
+            && (hasFailed || !IsOver(listing.FirstOf(newest), at, damageFoundAt))
             ? [.. listing.ChainOf(newest)]
             : [];
+    }
+
+    /// <summary>Whether a chain should end: it is old, or a restore has found damage since its full backup.</summary>
+    public bool IsOver(BackupEntry full, Timestamp at, DateTimeOffset? damageFoundAt) =>
+        full.Timestamp.Add(FullEvery) <= at || full.Timestamp.ToTime() < damageFoundAt;
 
     /// <summary>
     /// The backups to delete, in this order: after a crash at any point, each backup that is left still has its chain.
@@ -97,11 +162,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     /// </summary>
     public IReadOnlyList<BackupEntry> Expired(BackupListing listing, Guid database, DateTimeOffset now)
     {
-        var oldestNeeded = listing.Entries.LastOrDefault(entry =>
-            IsOwn(entry)
-            && entry.Since is null
-            && (now - entry.Timestamp.ToTime() > Keep || BackupFaults.PruneYoungChains)
-        );
+        var oldestNeeded = NewestOldFull(listing.Entries.Where(IsOwn), now);
         if (oldestNeeded is null || listing.Unread.Count > 0)
             return [];
         return
@@ -117,6 +178,21 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
             entry.IsScheduled && (entry.Database == database || BackupFaults.PruneAnyDatabase);
     }
 
-    private static Timestamp MomentOf(BackupJob job) =>
-        Timestamp.TryParse(job.Timestamp, out var at) ? at : Timestamp.Zero;
+    /// <summary>
+    /// A time without backups ages the earlier ones by one chain at most. It may be a leap of the clocks, or an outage,
+    /// and neither must cost the whole week.
+    /// </summary>
+    private BackupEntry? NewestOldFull(IEnumerable<BackupEntry> own, DateTimeOffset now)
+    {
+        var (age, next, longest) = (TimeSpan.Zero, now, Every > FullEvery ? Every : FullEvery);
+        foreach (var entry in own.Reverse().Where(entry => entry.Timestamp.ToTime() <= now))
+        {
+            var pause = next - entry.Timestamp.ToTime();
+            (age, next) = (age + (pause < longest ? pause : longest), entry.Timestamp.ToTime());
+            if (entry.Since is null && (age > Keep || BackupFaults.PruneYoungChains))
+                return entry;
+        }
+
+        return null;
+    }
 }

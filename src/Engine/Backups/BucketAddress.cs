@@ -14,8 +14,16 @@ internal delegate IBackupStore BucketOpener(BucketAddress address);
 /// <param name="Region">Null for the region that the SDK finds.</param>
 internal sealed record BucketAddress(string Bucket, string Prefix, string? Endpoint, string? Region)
 {
+    /// <summary>In an endpoint, for a store that needs the bucket in its host name.</summary>
+    private const string BucketInHost = "://{bucket}.";
+
     private const string Scheme = "s3://";
     private const int MaxPrefixLength = 512;
+
+    public bool HasBucketInHost => Endpoint != ServiceUrl;
+
+    /// <summary>The endpoint without the bucket.</summary>
+    public string? ServiceUrl => Endpoint?.Replace(BucketInHost, "://", StringComparison.Ordinal);
 
     /// <summary>
     /// Whether a text is meant as an address, even a wrong one like <c>gs://bucket</c>. Taken for a directory, it would
@@ -39,6 +47,8 @@ internal sealed record BucketAddress(string Bucket, string Prefix, string? Endpo
 
     public static string? CheckEndpoint(string? text) =>
         string.IsNullOrEmpty(text) ? null
+        : text.Split(BucketInHost) is [("http" or "https") and var scheme, var host]
+            ? scheme + BucketInHost + CheckEndpoint($"{scheme}://{host}")![$"{scheme}://".Length..]
         : !text.AsSpan().ContainsAny("@?#")
         && Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url.Scheme is "http" or "https"

@@ -15,7 +15,8 @@ internal interface IBackupStore
     /// <exception cref="InvalidDataException">It is damaged.</exception>
     BackupFile Open(string name);
 
-    IBackupUpload BeginUpload(BackupLink backup);
+    /// <summary>Far above the expected size, a write may fail with <see cref="UploadTooSmallException"/>.</summary>
+    IBackupUpload BeginUpload(BackupLink backup, long expectedBytes);
 
     /// <summary>Removes what these failed jobs have left. Other databases may be uploading to the same store.</summary>
     void DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now);
@@ -34,7 +35,10 @@ internal interface IBackupSource : IDisposable
 {
     long Length { get; }
 
-    /// <summary>Returns fewer bytes only at the end. The caller will read on to <paramref name="upTo"/>.</summary>
+    /// <summary>
+    /// Returns fewer bytes only at the end. The caller will read on to <paramref name="upTo"/>, which is zero while it
+    /// reads the manifest.
+    /// </summary>
     int Read(long offset, Span<byte> destination, long upTo);
 }
 
@@ -64,3 +68,9 @@ internal interface IBackupUpload : IDisposable
 
 /// <summary>The store does not answer, or fails in a way that may affect all its files.</summary>
 internal sealed class BackupStoreException(string message) : IOException(message);
+
+/// <summary>The backup has outgrown its upload. One that expects more bytes can take it.</summary>
+internal sealed class UploadTooSmallException(long bytes) : IOException($"the upload takes only {bytes} bytes")
+{
+    public long Bytes { get; } = bytes;
+}

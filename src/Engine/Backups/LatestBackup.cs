@@ -5,8 +5,8 @@ using GrainDb.Interfaces.Keys;
 namespace GrainDb.Engine.Backups;
 
 /// <summary>
-/// Chooses the backup for <c>restore latest</c>. Pure. A store often has several databases: the lost one, and the new
-/// cluster, whose schedule has saved its empty keyspaces before the operator restores.
+/// Chooses the backup for <c>restore latest</c> (ADR 0083). Pure. A store often has several databases: the lost one,
+/// its ancestors, abandoned attempts to replace it, and the new cluster.
 /// </summary>
 internal static class LatestBackup
 {
@@ -23,24 +23,10 @@ internal static class LatestBackup
             throw new GrainDbException(
                 Failure.NotApplied(ErrorCode.BackupNotFound, "this node finds no backup; check its option --backups")
             );
-        var withKeys = listing.Entries.Where(entry => entry.HasKeys).Select(entry => entry.Database).ToHashSet();
-        var fitting = Prefer(listing.Entries, entry => withKeys.Contains(entry.Database));
-        if (request.Keyspace is { } keyspace)
-            fitting = Prefer(fitting, entry => entry.Keyspaces.Contains(keyspace));
-        if (!request.At.IsZero)
-            fitting = Prefer(fitting, entry => entry.CreatedAt <= request.At);
-
-        // Everything goes into a new cluster, and one keyspace usually back into its own.
-        fitting = Prefer(fitting, entry => (entry.Database == ownDatabase) == (request.Keyspace is not null));
-        var databases = fitting.GroupBy(entry => entry.Database).OrderBy(backups => backups.Last().Timestamp).ToList();
-        if (databases is [.., var other, var last] && other.Last().Timestamp > last.First().CreatedAt)
-            throw Conflict(
-                "several databases that ran at the same time have backups here; "
-                    + $"name one, such as '{Of(last).Name}' or '{Of(other).Name}'"
-            );
-        var chosen = Of(databases[^1]);
+        var database = OnlyDatabase(Candidates(listing.Entries, ownDatabase, request));
+        var chosen = Of(database);
         if (request.Keyspace is null)
-            RequireAllKeyspaces(chosen, databases[^1], request.At);
+            RequireAllKeyspaces(chosen, database, request.At);
         return chosen;
 
         // An operator's backup may lack the history, or keyspaces.
@@ -49,6 +35,69 @@ internal static class LatestBackup
                 ? Prefer(Prefer(later, listing.IsWhole), entry => entry.IsScheduled)[0]
                 : backups.Last();
     }
+
+    private static IReadOnlyList<BackupEntry> Candidates(
+        IReadOnlyList<BackupEntry> all,
+        Guid own,
+        RestoreRequest request
+    )
+    {
+        // Everything goes into a new cluster, which may have saved its empty keyspaces already.
+        IReadOnlyList<BackupEntry> fitting =
+        [
+            .. all.Where(entry =>
+                request.Database is { } named
+                    ? entry.DatabaseName == named
+                    : request.Keyspace is not null || entry.Database != own
+            ),
+        ];
+        if (fitting.Count == 0)
+            throw new GrainDbException(
+                Failure.NotApplied(
+                    ErrorCode.BackupNotFound,
+                    $"this node finds no backup of {(request.Database is null ? "another" : "that")} database; "
+                        + $"check its option --backups. It finds {Describe(all)}"
+                )
+            );
+        if (request.Keyspace is { } keyspace)
+            fitting = Prefer(fitting, entry => entry.Keyspaces.Contains(keyspace));
+        if (!request.At.IsZero)
+            fitting = Prefer(fitting, entry => entry.CreatedAt <= request.At);
+        var isInUse = all.Any(entry => entry.Database == own && entry.HasKeys);
+        return Prefer(fitting, entry => (entry.Database == own) == isInUse);
+    }
+
+    /// <summary>
+    /// A database gives way only to one that was restored from it with all that it has saved. After a drill, or a
+    /// restore of an earlier moment, each has writes that the other lacks.
+    /// </summary>
+    private static List<BackupEntry> OnlyDatabase(IReadOnlyList<BackupEntry> candidates)
+    {
+        var restored = candidates.SelectMany(entry => entry.RestoredFrom).ToLookup(origin => origin.Database);
+        var left = candidates
+            .GroupBy(entry => entry.Database)
+            .Where(backups =>
+                backups.Last() is var newest && restored[backups.Key].All(origin => origin.At < newest.Timestamp)
+            )
+            .ToList();
+        return left is [var only]
+            ? [.. only]
+            : throw Conflict(
+                "several databases have backups here, and none continues all others; "
+                    + $"name one in database (--database): {Describe(left.SelectMany(backups => backups))}"
+            );
+    }
+
+    private static string Describe(IEnumerable<BackupEntry> entries) =>
+        string.Join(
+            "; ",
+            entries
+                .GroupBy(entry => entry.DatabaseName, StringComparer.Ordinal)
+                .Select(backups =>
+                    $"{backups.Key}, saved from {backups.First().Timestamp.ToTime():u} "
+                    + $"to {backups.Last().Timestamp.ToTime():u} with {backups.Sum(entry => entry.Bytes)} bytes"
+                )
+        );
 
     /// <summary>
     /// The caller has not seen the backup, and expects everything. A restore notices a deleted keyspace only within
@@ -60,7 +109,9 @@ internal static class LatestBackup
             throw Conflict($"backup '{chosen.Name}' leaves out keyspace '{leftOut}'; name it or another backup");
         if (chosen.Timestamp <= at || backups.LastOrDefault(entry => entry.Timestamp < at) is not { } previous)
             return;
-        var known = chosen.Keyspaces.Where((_, index) => chosen.KeyspacesCreatedAt[index] <= at);
+        var known = chosen
+            .Keyspaces.Where((_, index) => chosen.KeyspacesCreatedAt[index] <= at)
+            .Concat(previous.Deleted);
         if (previous.Keyspaces.Except(known, StringComparer.Ordinal).FirstOrDefault() is { } deleted)
             throw Conflict(
                 $"keyspace '{deleted}' may have existed at that moment, but was deleted before the next backup; "

@@ -28,6 +28,9 @@ internal static partial class ManifestCodec
             )
             {
                 LeftOut = NullIfEmpty(manifest.LeftOut),
+                RestoredFrom = NullIfEmpty([
+                    .. manifest.RestoredFrom.Select(origin => new Origin(origin.Database, origin.At.ToString())),
+                ]),
             },
             Json.Default.Manifest
         );
@@ -50,6 +53,11 @@ internal static partial class ManifestCodec
                 )
                 {
                     LeftOut = WithoutNull(manifest.LeftOut ?? []),
+                    RestoredFrom =
+                    [
+                        .. WithoutNull(manifest.RestoredFrom ?? [])
+                            .Select(origin => new BackupOrigin(origin.Database, Parse(origin.At))),
+                    ],
                 }
                 : null;
         }
@@ -70,6 +78,7 @@ internal static partial class ManifestCodec
         )
         {
             Digest = part.Digest,
+            DeletedAt = part.DeletedAt.IsZero ? null : part.DeletedAt.ToString(),
             Lost = NullIfEmpty([
                 .. part.Lost.Select(lost => new Interval(lost.After.ToString(), lost.UpTo.ToString())),
             ]),
@@ -86,6 +95,7 @@ internal static partial class ManifestCodec
         )
         {
             Digest = part.Digest,
+            DeletedAt = part.DeletedAt is null ? Timestamp.Zero : Parse(part.DeletedAt),
             Lost =
             [
                 .. WithoutNull(part.Lost ?? []).Select(lost => new LostInterval(Parse(lost.After), Parse(lost.UpTo))),
@@ -194,7 +204,12 @@ internal static partial class ManifestCodec
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<string>? LeftOut { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<Origin>? RestoredFrom { get; init; }
     }
+
+    private sealed record Origin(Guid Database, string At);
 
     private sealed record Part(
         Keyspace Keyspace,
@@ -210,6 +225,9 @@ internal static partial class ManifestCodec
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? Digest { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? DeletedAt { get; init; }
     }
 
     private sealed record Interval(string After, string UpTo);

@@ -28,6 +28,9 @@ public sealed class SavedKeyspace
     /// <summary>The newest part.</summary>
     public BackupPart Part => _parts[0].Part;
 
+    /// <summary>All parts, the newest first.</summary>
+    internal IReadOnlyList<(BackupFile File, BackupPart Part)> Parts => _parts;
+
     /// <summary>
     /// Returns the keyspaces of the first backup that was taken at or after a moment. Later backups have no more
     /// history of that moment, and may have less.
@@ -47,39 +50,4 @@ public sealed class SavedKeyspace
             .Reverse(_parts)
             .SelectMany(saved => saved.File.ReadBlocks(saved.Part))
             .Select(block => VersionBlock.Decode(block));
-
-    /// <summary>
-    /// Reads each key's value at <paramref name="floor"/>, and its later versions up to <paramref name="at"/>. For
-    /// strong keyspaces. A block may be empty.
-    /// </summary>
-    /// <exception cref="InvalidDataException">A file is damaged.</exception>
-    public IEnumerable<IReadOnlyList<MvccRow>> ReadBetween(Timestamp floor, Timestamp at)
-    {
-        // Parts and versions come newest first, so a key's first version at or below the floor hides all others. The
-        // full part comes last: its keys need no entry.
-        var settled = new HashSet<ReadOnlyMemory<byte>>(KeyComparer.Instance);
-        ReadOnlyMemory<byte> last = default;
-        foreach (var (file, part) in _parts)
-        {
-            foreach (var block in file.ReadBlocks(part))
-                yield return
-                [
-                    .. VersionBlock
-                        .Decode(block)
-                        .Where(row =>
-                            row.Version.Timestamp > floor
-                                ? row.Version.Timestamp <= at
-                                : Settles(row.Key, part) && row.Version.IsLiveAt(floor)
-                        ),
-                ];
-        }
-
-        bool Settles(ReadOnlyMemory<byte> key, BackupPart part)
-        {
-            if (key.Span.SequenceEqual(last.Span))
-                return false;
-            last = key.ToArray();
-            return part.IsIncremental ? settled.Add(last) : !settled.Contains(last);
-        }
-    }
 }

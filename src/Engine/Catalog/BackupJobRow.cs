@@ -1,4 +1,6 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Catalog;
 
@@ -22,6 +24,25 @@ internal sealed record BackupJobRow(BackupJob Job, string Silo, DateTimeOffset R
 
     /// <summary>Of a job that failed. The error's text is no fit for the label of a metric.</summary>
     public BackupFailureCause Cause { get; init; }
+
+    /// <summary>Of a restore that failed because a file is damaged.</summary>
+    public bool FoundDamage { get; init; }
+
+    /// <summary>Of a scheduled backup that continues a chain although a full backup is due.</summary>
+    public bool IsStopgap { get; init; }
+}
+
+/// <summary>Says that the database was restored as a whole. Its backups repeat this.</summary>
+/// <param name="Origins">See <see cref="BackupManifest.RestoredFrom"/>.</param>
+internal sealed record RestoredFromRow(IReadOnlyList<BackupOrigin> Origins)
+{
+    private const int MaxOrigins = 32;
+
+    public static MetaChange After(BackupManifest restored, Timestamp at) =>
+        MetaChange.Put(
+            MetaRows.RestoredFromKey,
+            new RestoredFromRow([new(restored.Database, at), .. restored.RestoredFrom.Take(MaxOrigins - 1)])
+        );
 }
 
 internal enum BackupFailureCause

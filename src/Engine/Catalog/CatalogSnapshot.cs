@@ -35,6 +35,7 @@ internal sealed class CatalogSnapshot
         RevokedKeys = rows.RevokedKeys;
         DeletedCommits = rows.DeletedCommits;
         BackupJobs = rows.BackupJobs;
+        RestoredFrom = rows.RestoredFrom;
         RunningJob = rows.BackupJobs.Find(row => row.Job.State == BackupJobState.Running);
         LastFence = rows.BackupJobs.Where(row => row.Fence != FenceState.None).MaxBy(row => row.Job.StartedAt)?.Job.Id;
         Abandoned =
@@ -105,6 +106,8 @@ internal sealed class CatalogSnapshot
 
         public BalancerRow? Balancer { get; set; }
 
+        public RestoredFromRow? RestoredFrom { get; set; }
+
         public int UsedFormat { get; set; }
 
         public bool HadFirstKey { get; set; }
@@ -148,6 +151,14 @@ internal sealed class CatalogSnapshot
 
     /// <summary>The backup or restore that runs, and the last that ended.</summary>
     public IReadOnlyList<BackupJobRow> BackupJobs { get; }
+
+    /// <summary>Null unless the database was restored as a whole.</summary>
+    public RestoredFromRow? RestoredFrom { get; }
+
+    public bool HasBackupSchedule => Members.Any(node => node.Settings?.ContainsKey("BackupEvery") == true);
+
+    /// <summary>The deleted keyspaces that wait for a backup.</summary>
+    public IEnumerable<KeyspaceRow> AwaitingBackup => KeyspaceRows.Where(row => !row.DeletedAt.IsZero);
 
     /// <summary>The backup or restore that runs; null if none does.</summary>
     public BackupJobRow? RunningJob { get; }
@@ -379,6 +390,9 @@ internal sealed class CatalogSnapshot
                     break;
                 case "" when key == MetaRows.BalancerKey:
                     known.Balancer = row.As<BalancerRow>();
+                    break;
+                case "" when key == MetaRows.RestoredFromKey:
+                    known.RestoredFrom = row.As<RestoredFromRow>();
                     break;
                 case "" when key == MetaRows.FirstKeyKey:
                     known.HadFirstKey = true;

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Transactions;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
@@ -15,6 +16,7 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     {
         Keyspace = row.Keyspace;
         State = row.State;
+        DeletedAt = row.DeletedAt;
         _cuts = RuleCuts.Of(Keyspace.Regions);
         _ranges = [.. ranges];
         Array.Sort(_ranges, (left, right) => left.Start.AsSpan().SequenceCompareTo(right.Start));
@@ -24,6 +26,11 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
 
     /// <summary>Clients see it only when it is active.</summary>
     public KeyspaceState State { get; }
+
+    /// <inheritdoc cref="KeyspaceRow.DeletedAt"/>
+    public Timestamp DeletedAt { get; }
+
+    public bool AwaitsBackup => !DeletedAt.IsZero;
 
     /// <summary>The forced failovers that replaced ranges of it, oldest first.</summary>
     public IReadOnlyList<FailoverRow> Failovers { get; init; } = [];

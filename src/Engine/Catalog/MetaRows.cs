@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using GrainDb.Interfaces.Access;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
@@ -70,7 +71,15 @@ internal sealed record RevokedKeysRow(string[] Ids)
 /// <summary>A keyspace.</summary>
 /// <param name="Keyspace">Its configuration.</param>
 /// <param name="State">Where it is in its life.</param>
-internal sealed record KeyspaceRow(KeyspaceDescriptor Keyspace, KeyspaceState State);
+internal sealed record KeyspaceRow(KeyspaceDescriptor Keyspace, KeyspaceState State)
+{
+    /// <summary>
+    /// Set while a hidden keyspace waits for the scheduled backup that saves its last changes. Its deletion goes on
+    /// when the row is written without this.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp DeletedAt { get; init; }
+}
 
 /// <summary>
 /// Only an active keyspace is visible; the other states are finished by whoever began, or by one of the live nodes.
@@ -163,6 +172,7 @@ internal static class MetaRows
     public const string SuccessionPrefix = "succeeded/";
     public const string SweepPrefix = "sweep/";
     public const string BalancerKey = "balancer";
+    public const string RestoredFromKey = "restoredfrom";
     public const string FirstKeyKey = "firstkey";
     public const string RevokedKeysKey = "revokedkeys";
     public const string DeletedCommitsKey = "deletedcommits";
@@ -222,6 +232,7 @@ internal static class MetaRows
 [JsonSerializable(typeof(MoveRow))]
 [JsonSerializable(typeof(SplitRow))]
 [JsonSerializable(typeof(BackupJobRow))]
+[JsonSerializable(typeof(RestoredFromRow))]
 [JsonSerializable(typeof(OperationRow))]
 [JsonSerializable(typeof(BalancerRow))]
 [JsonSerializable(typeof(PlanRow))]

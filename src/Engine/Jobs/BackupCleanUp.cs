@@ -1,3 +1,4 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Backups;
@@ -7,7 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Jobs;
 
 /// <summary>
-/// Ends a backup or restore whose node is gone or silent, and deletes the keyspaces of restores that failed.
+/// Ends a backup or restore whose node is gone or silent, and deletes the keyspaces of restores that failed. Lets
+/// a deleted keyspace go whose last backup does not come.
 /// </summary>
 internal sealed class BackupCleanUp(
     INodes nodes,
@@ -41,6 +43,8 @@ internal sealed class BackupCleanUp(
             return [Step(stopping => FailAsync(running, stopping))];
         if (snapshot.Abandoned.Count > 0)
             return [Write(snapshot.Abandoned.Select(keyspace => MetaChange.Put(keyspace, KeyspaceState.Deleting)))];
+        if (snapshot.AwaitingBackup.FirstOrDefault(row => WaitsInVain(snapshot, row)) is { } unsaved)
+            return [Step(stopping => GiveUpAsync(snapshot, unsaved.Keyspace, stopping))];
         return snapshot.BackupJobs.FirstOrDefault(OwesDefaults) is { } failed && !MissingDefaults(snapshot).Any()
             ? [Write([Put(failed with { AreDefaultsBack = true })])]
             : [];
@@ -58,6 +62,20 @@ internal sealed class BackupCleanUp(
 
     private JobStep Step(Func<CancellationToken, Task> run) =>
         new("rows", run, why => BackupLog.NotCleanedUp(logger, why));
+
+    private bool WaitsInVain(CatalogSnapshot snapshot, KeyspaceRow deleted) =>
+        !snapshot.HasBackupSchedule
+        || BackupSchedule.GivesUpDeleted(
+            [.. snapshot.BackupJobs.Select(row => row.Job)],
+            deleted.DeletedAt,
+            databaseTime.GetUtcNow()
+        );
+
+    private async Task GiveUpAsync(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace, CancellationToken stopping)
+    {
+        if (await catalog.TryWriteAsync(snapshot, [MetaChange.Put(keyspace, KeyspaceState.Deleting)], stopping))
+            BackupLog.ErasedUnsaved(logger, keyspace.Name);
+    }
 
     private async Task FailAsync(BackupJobRow row, CancellationToken stopping)
     {

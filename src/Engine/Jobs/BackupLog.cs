@@ -39,4 +39,13 @@ internal static partial class BackupLog
         "BackupEvery is not below the retention of keyspace '{Keyspace}', so some of its moments cannot be restored"
     )]
     public static partial void ShortRetention(ILogger logger, string keyspace);
+
+    [LoggerMessage(2208, LogLevel.Warning, "the backups lack moments between {From:u} and {To:u}")]
+    public static partial void Gap(ILogger logger, DateTimeOffset from, DateTimeOffset to);
+
+    [LoggerMessage(2209, LogLevel.Warning, "deleted keyspace '{Keyspace}' is erased without a last backup")]
+    public static partial void ErasedUnsaved(ILogger logger, string keyspace);
+
+    [LoggerMessage(2210, LogLevel.Warning, "the catalog does not know backup '{Since}', so the new one is full")]
+    public static partial void NotContinued(ILogger logger, string since);
 }

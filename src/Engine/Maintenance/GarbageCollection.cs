@@ -73,12 +73,10 @@ internal sealed class GarbageCollection(
             return expired;
 
         // A backup may still have to read the old versions, or a restore to write them.
-        var free = BackupSchedule.CollectableUpTo(
-            [.. rows.Select(row => row.Job)],
-            range.Keyspace,
-            retention,
-            now.ToTime()
-        );
+        var jobs = rows.Select(row => row.Job).ToList();
+        var free = SystemKeyspaces.HasSagas(range.Keyspace)
+            ? BackupSchedule.SagasCollectableUpTo(jobs, range.Keyspace, now.ToTime())
+            : BackupSchedule.CollectableUpTo(jobs, range.Keyspace, retention, now.ToTime());
         return free < expired ? free : expired;
     }
 

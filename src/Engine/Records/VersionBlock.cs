@@ -18,8 +18,8 @@ public static class VersionBlock
     /// <summary>A block ends with the version that reaches this size.</summary>
     public const int TargetBytes = 256 << 10;
 
-    private const byte Tombstone = 1;
-    private const byte Expires = 2;
+    internal const byte Tombstone = 1;
+    internal const byte Expires = 2;
 
     /// <summary>Encodes versions.</summary>
     public static byte[] Encode(IEnumerable<MvccRow> rows)

@@ -1,3 +1,4 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Backups;
 
@@ -12,15 +13,20 @@ internal static class BackupHistory
     public static BackupJobRow? LastSuccess(IReadOnlyList<BackupJobRow> jobs) =>
         Backups(jobs, BackupJobState.Done).MaxBy(row => row.Job.StartedAt);
 
+    /// <summary>A stopgap is no success here, or it would hide that the full backup keeps failing.</summary>
     public static int FailuresSinceSuccess(IReadOnlyList<BackupJobRow> jobs)
     {
-        var since = LastSuccess(jobs)?.Job.StartedAt ?? DateTimeOffset.MinValue;
+        var since = SoundSince(jobs);
         return Backups(jobs, BackupJobState.Failed).Count(row => row.Job.StartedAt > since);
     }
 
     /// <summary>Null if a backup has succeeded since.</summary>
     public static BackupJobRow? LastFailure(IReadOnlyList<BackupJobRow> jobs) =>
         FailuresSinceSuccess(jobs) > 0 ? Backups(jobs, BackupJobState.Failed).MaxBy(row => row.Job.StartedAt) : null;
+
+    /// <summary>The last restore that has found damage.</summary>
+    public static BackupJob? LastDamage(IReadOnlyList<BackupJobRow> jobs) =>
+        jobs.Where(row => row.FoundDamage).MaxBy(row => row.Job.StartedAt)?.Job;
 
     public static BackupStatus? StatusOf(CatalogSnapshot snapshot, DateTimeOffset now)
     {
@@ -33,19 +39,34 @@ internal static class BackupHistory
             Newest = newest?.Backup,
             AgeSeconds = newest is null ? null : Math.Max(0, (long)(now - newest.StartedAt).TotalSeconds),
             EverySeconds = (long?)every?.TotalSeconds,
-            LastError = failed?.Error,
+            LastError =
+                failed?.StartedAt < newest?.StartedAt
+                    ? $"{failed!.Error}; changes are saved, but a full backup is overdue"
+                    : failed?.Error,
+            Damage = OpenDamage(snapshot.BackupJobs)?.Error,
             ShortRetention = [.. ScheduleSettings.ShortRetention(snapshot, every)],
         };
     }
 
     /// <summary>
-    /// The rows to delete when a job begins. The last success stays, however many jobs fail after it.
+    /// The rows to delete when a job begins. The last success of the schedule and that of operators stay, because they
+    /// name the backups that can be continued.
     /// </summary>
     public static IEnumerable<BackupJobRow> Outdated(IReadOnlyList<BackupJobRow> jobs)
     {
-        var kept = LastSuccess(jobs)?.Job.Id;
-        return jobs.OrderByDescending(row => row.Job.StartedAt).Skip(MaxEnded).Where(row => row.Job.Id != kept);
+        var kept = Backups(jobs, BackupJobState.Done)
+            .GroupBy(row => BackupSchedule.IsScheduled(row.Job))
+            .Select(rows => rows.MaxBy(row => row.Job.StartedAt)?.Job.Id)
+            .Append(OpenDamage(jobs)?.Id)
+            .ToList();
+        return jobs.OrderByDescending(row => row.Job.StartedAt).Skip(MaxEnded).Where(row => !kept.Contains(row.Job.Id));
     }
+
+    private static BackupJob? OpenDamage(IReadOnlyList<BackupJobRow> jobs) =>
+        LastDamage(jobs) is { } restore && restore.StartedAt > SoundSince(jobs) ? restore : null;
+
+    private static DateTimeOffset SoundSince(IReadOnlyList<BackupJobRow> jobs) =>
+        LastSuccess([.. jobs.Where(row => !row.IsStopgap)])?.Job.StartedAt ?? DateTimeOffset.MinValue;
 
     private static IEnumerable<BackupJobRow> Backups(IReadOnlyList<BackupJobRow> jobs, BackupJobState state) =>
         jobs.Where(row => row.Job.Kind == BackupJobKind.Backup && row.Job.State == state);

@@ -2,7 +2,6 @@ using System.Text;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
@@ -120,10 +119,10 @@ internal sealed class BackupJobs(
             cancellationToken
         );
 
-    /// <summary>Raises or lifts the <see cref="WriteFence"/> of a job. Does nothing if the job has ended.</summary>
-    public Task SetFenceAsync(string id, FenceState fence, CancellationToken cancellationToken) =>
+    /// <summary>Changes the row of a job. Does nothing if the job has ended.</summary>
+    public Task AmendAsync(string id, Func<BackupJobRow, BackupJobRow> amend, CancellationToken cancellationToken) =>
         ChangeAsync(
-            snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(row with { Fence = fence })] : null,
+            snapshot => snapshot.RunningJob is { } row && row.Job.Id == id ? [Put(amend(row))] : null,
             nextRangeId: 0,
             idempotency: null,
             cancellationToken

@@ -11,6 +11,7 @@ internal static class BackupParts
     {
         services.AddSingleton<BackupJobs>();
         services.AddSingleton<KeyspaceTransfer>();
+        services.AddSingleton<KeyspaceFilling>();
         services.AddSingleton<RestoreSteps>();
         services.AddSingleton<NodeStore>();
         services.AddSingleton<StoredBackups>();

@@ -1,8 +1,10 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Backups;
 
@@ -20,16 +22,24 @@ internal sealed class BackupSteps(
     ContinuedBackup? previous
 )
 {
+    /// <summary>Only the schedule saves the deleted keyspaces that wait for a backup, and lets them go.</summary>
+    public bool IsScheduled { get; init; }
+
+    /// <summary>The size of the database's largest backup, as far as the caller knows.</summary>
+    public long ExpectedBytes { get; init; }
+
     /// <summary>The keyspaces that it saves.</summary>
     public IEnumerable<string> Keyspaces => All.Except(request.LeaveOut, StringComparer.Ordinal);
 
     private IEnumerable<string> All =>
         snapshot
             .KeyspaceRows.Where(row =>
-                row.State == KeyspaceState.Active
+                (row.State == KeyspaceState.Active || (IsScheduled && !row.DeletedAt.IsZero))
                 && (!row.Keyspace.IsSystem || SystemKeyspaces.IsBackedUp(row.Keyspace.Name))
             )
             .Select(row => row.Keyspace.Name);
+
+    private bool AllKnow050 => snapshot.AllNodesKnow(NodeRow.FormatOf050);
 
     /// <summary>Describes a keyspace for the manifest.</summary>
     public static BackupPart PartOf(KeyspaceMap map, bool isIncremental, Timestamp historyFrom, BackupExtent blocks) =>
@@ -43,6 +53,7 @@ internal sealed class BackupSteps(
         )
         {
             Lost = [.. LostOf(map)],
+            DeletedAt = map.DeletedAt,
         };
 
     /// <summary>The keyspace's part; null if there is none, or if a forced failover took writes back since.</summary>
@@ -68,35 +79,74 @@ internal sealed class BackupSteps(
             );
     }
 
-    public async Task RunAsync(JobRun run, IBackupStore store)
+    public async Task<BackupManifest> RunAsync(JobRun run, IBackupStore store, ILogger logger)
+    {
+        DiscardFailed(store, logger);
+        var expected = snapshot.BackupJobs.Select(row => row.Job.Bytes).Append(ExpectedBytes).Max();
+        var manifest = await UploadAsync(run, store, expected);
+        await run.FinishAsync(now =>
+            now.AwaitingBackup.Where(IsSaved).Select(row => MetaChange.Put(row.Keyspace, KeyspaceState.Deleting))
+        );
+        return manifest;
+
+        bool IsSaved(KeyspaceRow row) =>
+            manifest.Parts.Any(part =>
+                part.IsDeletedAt(at) && (part.Keyspace.Name, part.DeletedAt) == (row.Keyspace.Name, row.DeletedAt)
+            );
+    }
+
+    private void DiscardFailed(IBackupStore store, ILogger logger)
     {
         var failed = snapshot
             .BackupJobs.Select(row => row.Job)
             .Where(job => job is { Kind: BackupJobKind.Backup, State: BackupJobState.Failed });
-        store.DiscardUploads([.. failed.Select(LinkOf)], at.ToTime());
-        var own = LinkOf(run.Job);
-        using (var upload = store.BeginUpload(own))
+        try
         {
+            store.DiscardUploads([.. failed.Select(BackupSchedule.LinkOf)], at.ToTime());
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            BackupLog.NotCleanedUp(logger, exception.Message);
+        }
+    }
+
+    private async Task<BackupManifest> UploadAsync(JobRun run, IBackupStore store, long expectedBytes)
+    {
+        try
+        {
+            var own = BackupSchedule.LinkOf(run.Job);
+            using var upload = store.BeginUpload(own, expectedBytes);
+            upload.Writer.Needs050 = AllKnow050 && (previous is not null || snapshot.AwaitingBackup.Any());
             var parts = new List<BackupPart>();
             foreach (var name in Keyspaces)
                 parts.Add(await SaveOrExplainAsync(run, upload.Writer, name));
-            upload.Writer.Finish(
-                new(own.Id, snapshot.Catalog.DatabaseId, at, snapshot.Catalog.NextRangeId, previous?.Link, parts)
-                {
-                    LeftOut = [.. All.Intersect(request.LeaveOut, StringComparer.Ordinal)],
-                }
-            );
+            var catalog = snapshot.Catalog;
+            var manifest = new BackupManifest(
+                own.Id,
+                catalog.DatabaseId,
+                at,
+                catalog.NextRangeId,
+                previous?.Link,
+                parts
+            )
+            {
+                LeftOut = [.. All.Intersect(request.LeaveOut, StringComparer.Ordinal)],
+                RestoredFrom = snapshot.RestoredFrom?.Origins ?? [],
+            };
+            upload.Writer.Finish(manifest);
 
             // Pruning stops when it sees this job, but may have taken the chain between the request and then.
             if (previous is not null && !store.Contains(previous.Link.Name))
                 throw new IOException($"backup '{previous.Link.Name}', which this one continues, was deleted");
             await run.ConfirmAsync();
             upload.Publish();
+            return manifest;
         }
-
-        await run.FinishAsync(_ => []);
-
-        static BackupLink LinkOf(BackupJob job) => new(job.Backup, Guid.Parse(job.Id));
+        catch (UploadTooSmallException small)
+        {
+            run.Bytes = 0;
+            return await UploadAsync(run, store, small.Bytes);
+        }
     }
 
     private async Task<BackupPart> SaveOrExplainAsync(JobRun run, BackupWriter writer, string name)
@@ -135,10 +185,11 @@ internal sealed class BackupSteps(
     private async Task<BackupPart> SaveKeysAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart? earlier)
     {
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
-        if (earlier is not null && !hasHistory)
+        var tellsChanges = hasHistory || (SystemKeyspaces.HasSagas(map.Keyspace.Name) && AllKnow050);
+        if (earlier is not null && !tellsChanges)
             return PartOf(map, !await SaveIfChangedAsync(run, writer, map, earlier), at, writer.EndPart());
         if (earlier is not null && await TrySaveChangesAsync(run, writer, map))
-            return PartOf(map, isIncremental: true, earlier.HistoryFrom, writer.EndPart());
+            return PartOf(map, isIncremental: true, hasHistory ? earlier.HistoryFrom : at, writer.EndPart());
         var from = await SaveAllAsync(run, writer, map, hasHistory ? Timestamp.Zero : at);
         return PartOf(map, isIncremental: false, from, writer.EndPart());
     }

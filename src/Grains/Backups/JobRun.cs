@@ -94,8 +94,9 @@ internal sealed class JobRun(
     public Task ChangeAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>
         jobs.UpdateAsync(job.Id, running => running with { Bytes = Bytes }, rows, stopping);
 
-    /// <inheritdoc cref="BackupJobs.SetFenceAsync"/>
-    public Task SetFenceAsync(FenceState fence) => RetryAsync(() => jobs.SetFenceAsync(job.Id, fence, stopping));
+    /// <inheritdoc cref="BackupJobs.AmendAsync"/>
+    public Task AmendAsync(Func<BackupJobRow, BackupJobRow> amend) =>
+        RepeatAsync(() => jobs.AmendAsync(job.Id, amend, stopping));
 
     /// <summary>Ends the job as done in one write with these rows, unless it has ended.</summary>
     public Task FinishAsync(Func<CatalogSnapshot, IEnumerable<MetaChange>> rows) =>

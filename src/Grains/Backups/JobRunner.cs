@@ -76,7 +76,9 @@ internal sealed class JobRunner(
             var isExpected = cause != BackupFailureCause.Other;
             BackupLog.Failed(Logger, isExpected ? null : exception, run.Job.Kind, run.Job.Backup, exception.Message);
 
-            // If this write fails too, the job ends by its silence.
+            // If these writes fail too, the job ends by its silence.
+            if (exception is InvalidDataException && run.Job.Kind == BackupJobKind.Restore)
+                await run.AmendAsync(row => row with { FoundDamage = true });
             await run.FailAsync(
                 cause,
                 isExpected ? exception.AsDetail() : $"an unexpected error; the log of node {node.Name} has it"

@@ -30,7 +30,7 @@ internal sealed class KeyspaceTransfer(
     public static KeyspaceMap Find(CatalogSnapshot snapshot, KeyspaceMap map) =>
         snapshot.FindKeyspace(map.Keyspace.Name) switch
         {
-            { IsGoing: false } found when found.HistoryId == map.HistoryId => found,
+            ({ IsGoing: false } or { AwaitsBackup: true }) and var found when found.HistoryId == map.HistoryId => found,
             { IsGoing: false } found when found.Keyspace.CreatedAt == map.Keyspace.CreatedAt => throw BackupFailures.Of(
                 ErrorCode.BackupConflict,
                 $"keyspace '{map.Keyspace.Name}' was failed over by force meanwhile"

@@ -7,6 +7,7 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Grains.Backups;
 
@@ -21,7 +22,8 @@ internal sealed class NodeBackups(
     BackupJobs jobs,
     JobRunner runner,
     KeyspaceTransfer transfer,
-    RestoreSteps restore
+    RestoreSteps restore,
+    ILogger<BackupJobs> logger
 ) : IBackups
 {
     /// <summary>Whether the database has created its own keyspaces.</summary>
@@ -56,11 +58,17 @@ internal sealed class NodeBackups(
             throw BackupFailures.Invalid(
                 $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
             );
+        if (previous is not null && !await IsOfThisHistoryAsync(previous.Link, snapshot, cancellationToken))
+        {
+            BackupLog.NotContinued(logger, previous.Link.Name);
+            previous = null;
+        }
+
         var steps = new BackupSteps(transfer, snapshot, at, request, previous);
         steps.CheckLeaveOut();
         var job = NewJob(BackupJobKind.Backup, request.To ?? BackupSchedule.TimeName(at), at, steps.Keyspaces);
         return await runner
-            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, store))
+            .BeginAsync(job, nextRangeId: 0, idempotency, run => steps.RunAsync(run, store, logger))
             .WaitAsync(cancellationToken);
     }
 
@@ -71,20 +79,35 @@ internal sealed class NodeBackups(
     {
         var at = await PresentSnapshot.SettleAsync(context, stopping);
         var snapshot = await meta.RefreshAsync(stopping);
-        if (!schedule.IsDue([.. snapshot.BackupJobs.Select(row => row.Job)], time.GetUtcNow()))
+        List<BackupJob> past = [.. snapshot.BackupJobs.Select(row => row.Job)];
+        if (!schedule.IsDue(past, time.GetUtcNow(), snapshot.AwaitingBackup.Any()))
             return;
         var job = NewJob(BackupJobKind.Backup, BackupSchedule.NameAt(at), at, StepsAfter(previous: null).Keyspaces);
         await runner.BeginAsync(job, nextRangeId: 0, idempotency: null, RunAsync).WaitAsync(stopping);
 
-        BackupSteps StepsAfter(ContinuedBackup? previous) => new(transfer, snapshot, at, new(To: null), previous);
+        BackupSteps StepsAfter(ContinuedBackup? previous, long expectedBytes = 0) =>
+            new(transfer, snapshot, at, new(To: null), previous) { IsScheduled = true, ExpectedBytes = expectedBytes };
 
         async Task RunAsync(JobRun run)
         {
-            var chain = schedule.ChainToContinue(await stored.ListAsync(run.Stopping), snapshot.Catalog.DatabaseId, at);
-            var previous = chain is [var newest, ..]
-                ? new ContinuedBackup(stored.Store.Open(newest.Name).Manifest, chain)
-                : null;
-            await StepsAfter(previous).RunAsync(run, stored.Store);
+            var listing = await stored.ListAsync(run.Stopping);
+            var damageFoundAt = BackupHistory.LastDamage(snapshot.BackupJobs)?.StartedAt;
+            var chain = schedule.ChainToContinue(listing, past, at, damageFoundAt);
+            var previous =
+                chain is [var newest, ..] && stored.Find(stored.Store, newest.Name) is { } file
+                    ? new ContinuedBackup(file.Manifest, chain)
+                    : null;
+            if (previous is not null && schedule.IsOver(chain[^1], at, damageFoundAt))
+                await run.AmendAsync(row => row with { IsStopgap = true });
+            var own = listing.Entries.Where(entry => entry.Database == snapshot.Catalog.DatabaseId);
+            var steps = StepsAfter(previous, own.Select(entry => entry.Bytes).DefaultIfEmpty().Max());
+            var from = RestorePlan.EarliestMoment(await steps.RunAsync(run, stored.Store, logger));
+            if (
+                BackupSchedule.LastSuccess(past) is { } last
+                && BackupSchedule.MomentOf(last) is var saved
+                && saved < from
+            )
+                BackupLog.Gap(logger, saved.ToTime(), from.ToTime());
         }
     }
 
@@ -106,11 +129,9 @@ internal sealed class NodeBackups(
             );
         var plan = await ReadFilesAsync(() => Task.FromResult(RestorePlan.Of(request, chain, snapshot, node.Region)));
         var manifest = chain[0].Manifest;
-        if (!context.Clock.TryReceive(manifest.Timestamp))
-            throw BackupFailures.Invalid(
-                $"the backup was taken at {manifest.Timestamp.ToTime():u}, which is ahead of this cluster's clocks, "
-                    + "so versions would go back; correct the clocks, or wait"
-            );
+        if (request.Database is { } database && BackupEntry.Of(chain[0]).DatabaseName != database)
+            throw BackupFailures.Invalid($"backup '{name}' is of another database");
+        await restore.CheckAsync(plan, snapshot, cancellationToken);
         var job = NewJob(BackupJobKind.Restore, name, plan.At, plan.Keyspaces.Select(pair => pair.Target.Name));
         return await runner
             .BeginAsync(job, manifest.NextRangeId, idempotency, run => restore.RunAsync(run, plan))
@@ -132,7 +153,10 @@ internal sealed class NodeBackups(
             [.. listing.Entries.Where(listing.IsWhole).Reverse().Select(ViewOf)],
             [.. listing.Damaged, .. listing.Unread.Select(CannotRead), .. broken],
             [.. snapshot.BackupJobs.Select(row => row.Job).OrderByDescending(job => job.StartedAt)]
-        );
+        )
+        {
+            Spans = [.. listing.Spans()],
+        };
     }
 
     public BackupStatus? GetStatus() =>
@@ -161,17 +185,46 @@ internal sealed class NodeBackups(
         )
         {
             LeftOut = entry.LeftOut,
+            Database = entry.DatabaseName,
         };
+
+    /// <summary>
+    /// Whether the catalog has the backup as a success, or one that continues it. After disks were put back from a
+    /// copy, other backups of the same database have writes that it never had.
+    /// </summary>
+    private async Task<bool> IsOfThisHistoryAsync(
+        BackupLink backup,
+        CatalogSnapshot snapshot,
+        CancellationToken cancellationToken
+    )
+    {
+        var known = snapshot
+            .BackupJobs.Where(row => row.Job is { Kind: BackupJobKind.Backup, State: BackupJobState.Done })
+            .Select(row => BackupSchedule.LinkOf(row.Job))
+            .ToHashSet();
+        if (known.Contains(backup))
+            return true;
+        var listing = await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
+        return listing
+            .Entries.Where(entry => known.Contains(entry.Link))
+            .SelectMany(listing.ChainOf)
+            .Any(entry => entry.Link == backup);
+    }
 
     /// <summary>A backup that an operator has named <c>latest</c> keeps that name.</summary>
     private async Task<string> ResolveAsync(RestoreRequest request, CancellationToken cancellationToken)
     {
         if (request.From != LatestBackup.Name || await ContainsAsync(request.From, cancellationToken))
             return request.From;
+        var snapshot = await meta.RefreshAsync(cancellationToken);
+        if (request.Keyspace is { } keyspace && snapshot.FindKeyspace(keyspace) is { AwaitsBackup: true })
+            throw BackupFailures.Of(
+                ErrorCode.Unavailable,
+                $"deleted keyspace '{keyspace}' waits for its last backup; try again, or name an earlier backup"
+            );
         var listing = await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
         if (listing.Unread is [var why, ..])
             throw BackupFailures.Of(ErrorCode.BackupConflict, $"{CannotRead(why)}; name the backup to restore");
-        var snapshot = await meta.RefreshAsync(cancellationToken);
         return LatestBackup.Choose(listing, snapshot.Catalog.DatabaseId, request).Name;
     }
 

@@ -9,17 +9,28 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>What a restore creates. Pure.</summary>
-/// <param name="Chain">The backup and those that it continues, the newest first.</param>
+/// <param name="Manifest">That of the first backup at or after the moment.</param>
 /// <param name="At">The moment.</param>
 /// <param name="Keyspaces">Each saved keyspace, with the configuration that it gets.</param>
-/// <param name="Replaced">Keyspaces that every new cluster has, and that make room if they are empty.</param>
+/// <param name="Replaced">Keyspaces of the same names, which make room if they are empty.</param>
 internal sealed record RestorePlan(
-    IReadOnlyList<BackupFile> Chain,
+    BackupManifest Manifest,
     Timestamp At,
     IReadOnlyList<(SavedKeyspace Saved, KeyspaceDescriptor Target)> Keyspaces,
     IReadOnlyList<KeyspaceMap> Replaced
 )
 {
+    public bool IsEverything { get; init; }
+
+    /// <summary>From this moment on, a backup has every moment of all its keyspaces.</summary>
+    public static Timestamp EarliestMoment(BackupManifest manifest) =>
+        manifest
+            .Parts.Where(part => NeedsHistory(part.Keyspace) && part.HistoryFrom > part.Keyspace.CreatedAt)
+            .Select(part => part.HistoryFrom)
+            .Concat(manifest.Parts.SelectMany(part => part.Lost).Select(lost => lost.UpTo.Next))
+            .Append(manifest.Parts.Select(part => part.Keyspace.CreatedAt).DefaultIfEmpty().Min())
+            .Max();
+
     /// <summary>
     /// Whether old versions are needed to restore an earlier moment. Eventual keyspaces have none, and sagas have their
     /// logs (<see cref="RestoredSagas"/>). Leases keep too little, and must not limit the moments of other keyspaces.
@@ -77,15 +88,11 @@ internal sealed record RestorePlan(
                     ErrorCode.Unavailable,
                     $"keyspace '{map.Keyspace.Name}' is being created or deleted; try again in a moment"
                 );
-            if (
-                request.Keyspace is not null
-                || map.Keyspace
-                    is not ({ IsSystem: true } or { Name: SystemKeyspaces.Default or SystemKeyspaces.Cache })
-            )
+            if (request.Keyspace is not null)
                 throw InTheWay(map, "exists");
         }
 
-        return new(chain, at, targets, taken);
+        return new(keyspaces[0].Parts[0].File.Manifest, at, targets, taken) { IsEverything = request.Keyspace is null };
     }
 
     public static GrainDbException InTheWay(KeyspaceMap map, string why) =>
@@ -122,7 +129,7 @@ internal sealed record RestorePlan(
     }
 
     /// <summary>
-    /// No backup has the last changes of a keyspace that was deleted between two backups, or the time of its deletion.
+    /// Unless the schedule has saved a deleted keyspace, no backup has its last changes or the time of its deletion.
     /// </summary>
     private static void RefuseDeleted(RestoreRequest request, IReadOnlyList<BackupFile> chain, Timestamp at)
     {
@@ -135,7 +142,8 @@ internal sealed record RestorePlan(
             .Concat(next.LeftOut);
         if (
             previous
-                .Manifest.Parts.Select(part => part.Keyspace.Name)
+                .Manifest.Parts.Where(part => !part.IsDeletedAt(at))
+                .Select(part => part.Keyspace.Name)
                 .Except(known)
                 .FirstOrDefault(name => request.Keyspace is null || name == request.Keyspace) is
             { } deleted
@@ -151,7 +159,7 @@ internal sealed record RestorePlan(
 
     /// <summary>
     /// A restored keyspace has history from before its creation. That belongs to everything only if the whole database
-    /// was restored later.
+    /// was restored later. A deleted keyspace that is asked for by its name gets its last state.
     /// </summary>
     private static List<SavedKeyspace> Existing(RestoreRequest request, IReadOnlyList<SavedKeyspace> all, Timestamp at)
     {
@@ -160,9 +168,10 @@ internal sealed record RestorePlan(
             || all.Any(saved => saved.Part.Keyspace.IsSystem && at <= saved.Part.Keyspace.RestoredTo);
         return
         [
-            .. all.Where(saved =>
-                saved.Part.Keyspace.CreatedAt <= at || (takesRestored && at <= saved.Part.Keyspace.RestoredTo)
-            ),
+            .. all.Where(saved => request.Keyspace is not null || !saved.Part.IsDeletedAt(at))
+                .Where(saved =>
+                    saved.Part.Keyspace.CreatedAt <= at || (takesRestored && at <= saved.Part.Keyspace.RestoredTo)
+                ),
         ];
     }
 

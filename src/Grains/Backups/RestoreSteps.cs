@@ -1,4 +1,3 @@
-using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
@@ -7,6 +6,7 @@ using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
@@ -17,32 +17,74 @@ using GrainDb.Interfaces.Nodes;
 namespace GrainDb.Grains.Backups;
 
 /// <summary>
-/// Carries out a restore: (1) verifies the files; (2) deletes the empty keyspaces of a new cluster; (3) creates hidden
-/// keyspaces, reserves room and fills them; (4) shows all of them and ends the job, in one write. After a crash before
-/// (4), <see cref="BackupCleanUp"/> deletes the hidden keyspaces.
+/// Carries out a restore: (1) deletes the empty keyspaces of a new cluster; (2) takes over the lead of the backup's
+/// timestamps; (3) creates hidden keyspaces and fills them, which checks the bytes that it reads; (4) shows all of them
+/// and ends the job, in one write. After a crash before (4), <see cref="BackupCleanUp"/> deletes the hidden keyspaces.
 /// </summary>
 internal sealed class RestoreSteps(
     KeyspaceTransfer transfer,
     KeyspaceCatalog catalog,
     CatalogCache meta,
-    LiveNodes live,
-    CopyRoom room,
+    KeyspaceFilling filling,
+    IKeyValueStore keys,
+    DatabaseTime time,
     CoordinatorContext context,
     IGrainFactory grains,
     IEnumerable<SagaDefinition> builtIn
 )
 {
+    private static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Refuses at once what the job would refuse, as far as that is quick to tell.</summary>
+    public async Task CheckAsync(RestorePlan plan, CatalogSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        foreach (var map in plan.Replaced)
+        {
+            if (
+                map.Keyspace
+                is not { IsSystem: false, Family: KeyspaceFamily.Strong, Name: not SystemKeyspaces.Default }
+            )
+                continue;
+            var first = await keys.ScanAsync(
+                map.Keyspace.Name,
+                new(default, null, Timestamp.Zero, Limit: 1, Reverse: false, KeysOnly: true, ResumeKey: null),
+                ReadConsistency.Linearizable,
+                ScanTimeout,
+                cancellationToken
+            );
+            if (first is { Failure: null, Items: [_, ..] })
+                throw RestorePlan.InTheWay(map, "has keys");
+        }
+
+        if (context.Clock.TryReceive(plan.Manifest.Timestamp))
+            return;
+
+        // In a database that is in use, the leap would end keys, leases and history before their time.
+        var isNew =
+            plan.IsEverything
+            && snapshot.KeyspaceRows.All(row =>
+                row.Keyspace is { IsSystem: true } or { Name: SystemKeyspaces.Default or SystemKeyspaces.Cache }
+                || plan.Replaced.Any(map => map.Keyspace.Name == row.Keyspace.Name)
+            );
+        var taken = plan.Manifest.Timestamp.ToTime();
+        if (!isNew || taken - time.Agreed > DatabaseTime.MaxLead)
+            throw BackupFailures.Invalid(
+                $"the backup was taken at {taken:u}, which is ahead of this cluster's clocks. Only a restore of "
+                    + $"everything into a new cluster takes over a lead, of up to {DatabaseTime.MaxLead.TotalHours} "
+                    + "hours; do that, correct the clocks, or restore an earlier moment"
+            );
+    }
+
     public async Task RunAsync(JobRun run, RestorePlan plan)
     {
-        foreach (var _ in plan.Chain.SelectMany(file => file.ReadBlocks()))
-            await run.ContinueAsync();
         await MakeRoomAsync(run, plan.Replaced);
+        await TakeOverLeadAsync(run, plan.Manifest.Timestamp);
         var before = meta.Current!;
         var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
             var map = await CreateAsync(run, target, saved.Part.Starts);
-            if (await FillAsync(run, map, saved, plan))
+            if (await filling.RunAsync(run, map, saved, plan))
                 withLeasedKeys.Add(target.Name);
             filled.Add(map);
         }
@@ -51,6 +93,7 @@ internal sealed class RestoreSteps(
             InState(snapshot, filled, KeyspaceState.Active)
                 .Concat(PlaceAgain(before, snapshot, filled))
                 .Concat(SweepRow.AfterRestore(run.Job.Id, withLeasedKeys))
+                .Concat(plan.IsEverything ? [RestoredFromRow.After(plan.Manifest, plan.At)] : [])
         );
     }
 
@@ -86,7 +129,7 @@ internal sealed class RestoreSteps(
 
         // The first check spares the clients of a database in use the fence. Only the second one is certain.
         await RequireEmptyAsync(run, replaced);
-        await run.SetFenceAsync(FenceState.Raised);
+        await run.AmendAsync(row => row with { Fence = FenceState.Raised });
         await run.ConfirmAsync();
         await run.RetryAsync(RefreshAllViewsAsync);
         await RequireEmptyAsync(run, replaced);
@@ -103,7 +146,28 @@ internal sealed class RestoreSteps(
         );
         foreach (var map in replaced)
             await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
-        await run.SetFenceAsync(FenceState.Lifted);
+        await run.AmendAsync(row => row with { Fence = FenceState.Lifted });
+    }
+
+    /// <summary>
+    /// The saved database's timestamps were ahead of its clocks, and new versions must be above the restored ones. The
+    /// other nodes follow this one at their next comparison, and would refuse the versions until then.
+    /// </summary>
+    private async Task TakeOverLeadAsync(JobRun run, Timestamp saved)
+    {
+        if (context.Clock.TryReceive(saved))
+            return;
+        await run.AmendAsync(row => row with { RenewedAt = saved.ToTime() }); // the leap is no silence of the job
+        context.Clock.Restore(saved);
+        foreach (var name in meta.Current!.Members.Select(node => node.Name).Except(meta.Current.Lost))
+            await run.RetryAsync(async () =>
+            {
+                var behind = Failure.NotApplied(ErrorCode.Unavailable, $"node {name} lags behind the backup's time");
+                var own = time.GetUtcNow();
+                var other = await grains.GetGrain<INodeGrain>(name).GetMetaKnowledgeAsync().OrThrowAsync(behind);
+                if (own - other.Clock?.Timestamps > context.Clock.MaxOffset)
+                    throw new GrainDbException(behind);
+            });
     }
 
     private async Task RequireEmptyAsync(JobRun run, IReadOnlyList<KeyspaceMap> replaced)
@@ -171,83 +235,5 @@ internal sealed class RestoreSteps(
                 ErrorCode.BackupConflict,
                 $"keyspace '{target.Name}' was created or deleted meanwhile, or the job has ended"
             );
-    }
-
-    /// <summary>
-    /// Reads the versions once more to tell what each range gets: the size of the files says little, because keys are
-    /// not spread evenly, and old versions are left out.
-    /// </summary>
-    private async Task ReserveAsync(JobRun run, KeyspaceMap map, IEnumerable<IReadOnlyList<MvccRow>> blocks)
-    {
-        var (sizes, isStrong) = (new long[map.Ranges.Count], map.Keyspace.Family == KeyspaceFamily.Strong);
-        foreach (var block in blocks)
-        {
-            await run.ContinueAsync();
-            foreach (var (key, version) in block)
-                sizes[map.IndexOf((isStrong ? key : map.RoutingKeyOf(key)).Span)] += key.Length + version.Value.Length;
-        }
-
-        foreach (var (range, bytes) in map.Ranges.Zip(sizes).Where(sized => sized.Second > 0))
-        {
-            await run.ContinueAsync();
-            var request = new RoomRequest(range.Id, bytes, Waiting: range.Id);
-            var refusals = await Task.WhenAll(range.Nodes.Select(name => TryReserveAsync(name, request)));
-            if (refusals.OfType<Failure>().FirstOrDefault() is { } refused)
-                throw BackupFailures.Of(
-                    refused.Code,
-                    $"keyspace '{map.Keyspace.Name}' is not restored: {refused.Detail}"
-                );
-        }
-    }
-
-    /// <summary>A restore goes on without a node that does not answer.</summary>
-    private async Task<Failure?> TryReserveAsync(string name, RoomRequest request)
-    {
-        try
-        {
-            return live.Find(name) is null ? null : await room.ReserveAsync(name, request);
-        }
-        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
-        {
-            return null;
-        }
-    }
-
-    /// <returns>Whether a version names a lease.</returns>
-    private async Task<bool> FillAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
-    {
-        var at = plan.At;
-
-        // A chain has all versions since its full backup, which may be far more than the cluster ever held in memory.
-        var floor = Timestamp.Later(saved.Part.HistoryFrom, at.Add(-map.Keyspace.Retention));
-        var blocks = RestorePlan.NeedsHistory(map.Keyspace) ? saved.ReadBetween(floor, at) : saved.ReadBlocks();
-        await ReserveAsync(run, map, blocks);
-        if (SystemKeyspaces.HasSagas(map.Keyspace.Name))
-        {
-            var sagas = new RestoredSagas(at, context.Clock.Now());
-            foreach (
-                var block in plan
-                    .Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas)
-                    .SelectMany(pair => pair.Saved.ReadBlocks())
-            )
-            {
-                sagas.NoteDefinitions(block);
-                await run.ContinueAsync();
-            }
-
-            blocks = sagas.Rewind(blocks);
-        }
-
-        var (isStrong, hasLeasedKeys) = (map.Keyspace.Family == KeyspaceFamily.Strong, false);
-        foreach (var block in blocks)
-        {
-            await run.ContinueAsync();
-            hasLeasedKeys |= isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
-            await transfer.WriteAsync(run, map, block);
-        }
-
-        if (isStrong)
-            await transfer.SealAsync(run, map, floor);
-        return hasLeasedKeys;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class ScheduledBackups(
             yield break;
         List<BackupJob> jobs = [.. snapshot.BackupJobs.Select(row => row.Job)];
         var now = time.GetUtcNow();
-        if (schedule.IsDue(jobs, now))
+        if (schedule.IsDue(jobs, now, snapshot.AwaitingBackup.Any()))
             yield return new(
                 "backup",
                 stopping => BeginAsync(schedule, snapshot, stopping),

@@ -30,7 +30,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
     /// </summary>
     /// <exception cref="InvalidDataException">The chain is not whole.</exception>
     public Task<IReadOnlyList<BackupFile>?> FindChainAsync(string name, CancellationToken cancellationToken) =>
-        ReadAsync(store => store.Find(name) is { } newest ? ChainOf(store, newest) : null, cancellationToken);
+        ReadAsync(store => Find(store, name) is { } newest ? ChainOf(store, newest) : null, cancellationToken);
 
     public async Task<T> ReadAsync<T>(Func<IBackupStore, T> read, CancellationToken cancellationToken)
     {
@@ -50,6 +50,21 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             {
                 _turn.Release();
             }
+        }
+    }
+
+    /// <summary>Reads a manifest anew. Damage need not change a file's stamp, so the listing learns it here.</summary>
+    public BackupFile? Find(IBackupStore store, string name)
+    {
+        try
+        {
+            return store.Find(name);
+        }
+        catch (InvalidDataException)
+        {
+            foreach (var file in _known.Keys.Where(file => file.Name == name))
+                _known.TryRemove(file, out _);
+            throw;
         }
     }
 
@@ -76,7 +91,7 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             return [newest];
         var (listing, opened) = (List(store), new ConcurrentDictionary<string, BackupFile?>(StringComparer.Ordinal));
         var earlier = listing.Entries.Where(entry => entry.Link == since).SelectMany(listing.ChainOf);
-        ForEach(earlier, entry => opened[entry.Name] = store.Find(entry.Name));
+        ForEach(earlier, entry => opened[entry.Name] = Find(store, entry.Name));
         return BackupChain.Of(newest, name => opened.GetValueOrDefault(name) ?? store.Find(name));
     }
 
@@ -99,7 +114,10 @@ internal sealed class StoredBackups(NodeStore nodeStore) : IDisposable
             try
             {
                 if (store.Find(file.Name) is { } found)
-                    _known[file] = BackupEntry.Of(found);
+                    _known[file] = BackupEntry.Of(found) with
+                    {
+                        HistoryFrom = RestorePlan.EarliestMoment(found.Manifest),
+                    };
                 else
                     notFound.Enqueue(file.Name);
             }

@@ -12,8 +12,11 @@ public sealed record BackupStatus
     /// <summary>Seconds between scheduled backups; null without a schedule.</summary>
     public long? EverySeconds { get; init; }
 
-    /// <summary>Why the last attempt failed; null if it did not.</summary>
+    /// <summary>Why the last attempt, or an overdue full backup, failed; null if neither did.</summary>
     public string? LastError { get; init; }
+
+    /// <summary>The damage that a restore has found since the last backup; null for none.</summary>
+    public string? Damage { get; init; }
 
     /// <summary>Keyspaces whose retention ends before the next scheduled backup.</summary>
     public IReadOnlyList<string> ShortRetention { get; init; } = [];

@@ -72,7 +72,16 @@ public sealed record BackupView(
 {
     /// <summary>The keyspaces that its request has left out.</summary>
     public IReadOnlyList<string> LeftOut { get; init; } = [];
+
+    /// <summary>The saved database: the first eight digits of its id.</summary>
+    public string Database { get; init; } = "";
 }
+
+/// <summary>A time of which the backups have every moment, in all strong keyspaces.</summary>
+/// <param name="Database">The saved database.</param>
+/// <param name="From">The first moment.</param>
+/// <param name="To">The last moment.</param>
+public sealed record BackupSpan(string Database, DateTimeOffset From, DateTimeOffset To);
 
 /// <summary>The backups of a node, and the jobs of the cluster.</summary>
 /// <param name="Backups">The backups, the newest first. Only their manifests were checked.</param>
@@ -82,4 +91,8 @@ public sealed record BackupList(
     IReadOnlyList<BackupView> Backups,
     IReadOnlyList<string> Problems,
     IReadOnlyList<BackupJob> Jobs
-);
+)
+{
+    /// <summary>The times that can be restored.</summary>
+    public IReadOnlyList<BackupSpan> Spans { get; init; } = [];
+}

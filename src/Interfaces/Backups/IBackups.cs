@@ -18,7 +18,11 @@ public sealed record BackupRequest(string? To, bool History = true, string? Sinc
 /// <param name="At">The moment; zero for that of the backup.</param>
 /// <param name="Keyspace">One keyspace; null for all.</param>
 /// <param name="As">A new name for this keyspace; null for the old one.</param>
-public sealed record RestoreRequest(string From, Timestamp At = default, string? Keyspace = null, string? As = null);
+public sealed record RestoreRequest(string From, Timestamp At = default, string? Keyspace = null, string? As = null)
+{
+    /// <summary>Whose backups <c>latest</c> means, as in <see cref="BackupView.Database"/>; null for any.</summary>
+    public string? Database { get; init; }
+}
 
 /// <summary>The result of a request that begins a job.</summary>
 /// <param name="Job">The job.</param>

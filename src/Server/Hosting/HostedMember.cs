@@ -2,6 +2,7 @@ using GrainDb.Api.Admin;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Nodes;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using Microsoft.Extensions.DependencyInjection;
@@ -77,7 +78,7 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
             {
                 if (Member.Directory.FirstKey is not { } key)
                     return;
-                await services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(stopping);
+                await services.GetRequiredService<IClusterView>().WaitUntilReadyAsync(stopping);
                 if (await services.GetRequiredService<IApiKeyStore>().TryAddFirstAsync(key, stopping))
                     await ApiKeysApi.RecordCreationAsync(services.GetRequiredService<IAuditLog>(), key.Name, key);
                 Member.Directory.FirstKey = null;

@@ -1,6 +1,7 @@
 using System.Net;
 using GrainDb.Api;
 using GrainDb.Grains.Hosting;
+using GrainDb.Interfaces.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,12 +13,15 @@ namespace GrainDb.Server.Hosting;
 /// Serves the HTTP API in a web application of its own. In the user's application, the API's middleware, limits and
 /// JSON settings would apply to the user's routes.
 /// </summary>
-internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposable
+internal sealed class LoopbackHttp : IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
     private readonly WebApplication _application;
+    private readonly IClusterView? _restoredNode;
+    private readonly Lazy<Task> _start;
 
-    public LoopbackHttp(IServiceProvider node, int port)
+    public LoopbackHttp(IServiceProvider node, int port, bool awaitsRestore)
     {
+        _restoredNode = awaitsRestore ? node.GetRequiredService<IClusterView>() : null;
         var builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { EnvironmentName = Environments.Production }
         );
@@ -32,6 +36,7 @@ internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposab
         _application = builder.Build();
         _application.UseHostFiltering();
         _application.MapGrainDbApi();
+        _start = new(() => _application.StartAsync(CancellationToken.None));
     }
 
     /// <summary>The API's limits that follow from the node's settings.</summary>
@@ -42,7 +47,27 @@ internal sealed class LoopbackHttp : IHostedService, IAsyncDisposable, IDisposab
             TransitBytes = node.GetRequiredService<StorageOptions>().TransitBytes,
         };
 
-    public Task StartAsync(CancellationToken cancellationToken) => _application.StartAsync(cancellationToken);
+    /// <summary>A startup task may hold the silo's start until the restore, whose request comes in here.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        if (_restoredNode is { } node)
+            StartWhenReadyAsync(node).Ignore();
+        return Task.CompletedTask;
+
+        async Task StartWhenReadyAsync(IClusterView cluster)
+        {
+            await cluster.WaitUntilReadyAsync(cancellationToken);
+            await _start.Value;
+        }
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => _start.Value.WaitAsync(cancellationToken);
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => _application.StopAsync(cancellationToken);
 

@@ -1,5 +1,6 @@
 // An Orleans application for the fault tests of the providers and for test/Measure/compare-providers.sh.
 using System.Net;
+using GrainDb.Backups.S3;
 using GrainDb.OrleansApp;
 using GrainDb.Providers;
 using GrainDb.Server;
@@ -17,6 +18,11 @@ builder.UseOrleans(silo =>
 {
     var (port, connection) = (settings.GetValue<int>("SiloPort"), settings["Connection"]!);
     silo.ConfigureEndpoints(IPAddress.Loopback, port, gatewayPort: 0);
+    silo.Services.AddGrainDbS3Backups();
+    if (settings.GetValue<bool>("StartupTask"))
+        silo.AddStartupTask(
+            (services, token) => services.GetRequiredService<LocalDatabase>().WaitUntilReadyAsync(token)
+        );
     _ = settings["Provider"] switch
     {
         "own" => silo.AddGrainDb(settings.Bind).UseGrainDbMembership(settings.Bind).UseGrainDbProviders(),

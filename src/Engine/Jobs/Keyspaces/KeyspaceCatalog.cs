@@ -30,6 +30,12 @@ internal sealed class KeyspaceCatalog(
     /// </summary>
     private static readonly TimeSpan CompletionTimeout = TimeSpan.FromSeconds(8);
 
+    /// <summary>
+    /// How long a deletion waits for the keyspace's last backup, so that its name is usually free at the answer. Nodes
+    /// refresh their views each second, so after this time they hide it anyway.
+    /// </summary>
+    private static readonly TimeSpan BackupWait = TimeSpan.FromSeconds(4);
+
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(200);
 
     public async Task<IReadOnlyList<KeyspaceDescriptor>> ListAsync(CancellationToken cancellationToken)
@@ -265,6 +271,7 @@ internal sealed class KeyspaceCatalog(
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var budget = new TimeBudget(time, timeout);
+        TimeBudget? backup = null;
         while (true)
         {
             KeyspaceMap? asked = null;
@@ -290,7 +297,7 @@ internal sealed class KeyspaceCatalog(
                     var change = await catalog.TryChangeAsync(
                         snapshot,
                         snapshot.Catalog,
-                        [MetaChange.Put(existing.Keyspace, KeyspaceState.Deleting)],
+                        [Hide(snapshot, existing.Keyspace)],
                         KeyspaceAnswer.Put(idempotency, existing.Keyspace),
                         cancellationToken
                     );
@@ -301,7 +308,9 @@ internal sealed class KeyspaceCatalog(
                 }
 
                 deleted = existing;
-                if (await job.AdvanceAsync(snapshot, existing, cancellationToken))
+                if (existing.AwaitsBackup && (backup ??= new(time, BackupWait)).Left > TimeSpan.Zero)
+                    await Task.Delay(PauseAfterFailure, time, cancellationToken);
+                else if (existing.AwaitsBackup || await job.AdvanceAsync(snapshot, existing, cancellationToken))
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: repeated is not null);
             }
             catch (Exception exception) when (deleted is not null || IsUnknown(exception))
@@ -310,6 +319,19 @@ internal sealed class KeyspaceCatalog(
                 await PauseAsync(exception, budget, $"keyspace '{name}' is being deleted", cancellationToken);
             }
         }
+    }
+
+    /// <summary>An eventual keyspace has no moments that a backup could keep.</summary>
+    private MetaChange Hide(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace)
+    {
+        var row = new KeyspaceRow(keyspace, KeyspaceState.Deleting);
+        if (
+            keyspace.Family == KeyspaceFamily.Strong
+            && snapshot.HasBackupSchedule
+            && snapshot.AllNodesKnow(NodeRow.FormatOf050)
+        )
+            row = row with { DeletedAt = clock.Now() };
+        return MetaChange.Put(MetaRows.KeyspaceKey(keyspace.Name), row);
     }
 
     private async Task<GrainDbException> BeingDeletedAsync(
@@ -322,8 +344,9 @@ internal sealed class KeyspaceCatalog(
         return Failed(
             ErrorCode.Unavailable,
             going.State == KeyspaceState.Deleting
-            && await majorities.FindLossAsync(snapshot, going.Ranges, cancellationToken) is var (_, loss)
-                ? $"{detail}, which waits for a majority: {loss}"
+                && await majorities.FindLossAsync(snapshot, going.Ranges, cancellationToken) is var (_, loss)
+                    ? $"{detail}, which waits for a majority: {loss}"
+                : going.AwaitsBackup ? $"{detail}, which waits for the next scheduled backup"
                 : detail
         );
     }

@@ -21,7 +21,8 @@ namespace GrainDb.Engine.Jobs.Keyspaces;
 /// that is about to go, whoever still routes to it; (4) a third write removes the rows, and the nodes then remove
 /// replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on.
 /// The stamp of a request that may be repeated is stored with the first write. A deletion cannot be taken back, and (2)
-/// needs a majority of every range, so it does not begin without them.
+/// needs a majority of every range, so it does not begin without them. With a schedule of backups, (2) waits for the
+/// next one (<see cref="KeyspaceRow.DeletedAt"/>).
 /// </summary>
 internal sealed partial class KeyspaceJob(
     MetaRequests catalog,
@@ -70,7 +71,7 @@ internal sealed partial class KeyspaceJob(
 
     public IEnumerable<JobStep> Next(CatalogSnapshot snapshot) =>
         snapshot
-            .KeyspaceRows.Where(row => IsUnfinished(row.State))
+            .KeyspaceRows.Where(row => IsUnfinished(row.State) && row.DeletedAt.IsZero)
             .Select(row => row.Keyspace.Name)
             .Select(name => new JobStep(
                 name,
@@ -148,7 +149,7 @@ internal sealed partial class KeyspaceJob(
     {
         while (
             await catalog.RefreshAsync(stopping) is var snapshot
-            && snapshot.FindKeyspace(name) is { } map
+            && snapshot.FindKeyspace(name) is { AwaitsBackup: false } map
             && IsUnfinished(map.State)
         )
             await AdvanceAsync(snapshot, map, stopping);

@@ -1,0 +1,169 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Records;
+using GrainDb.Engine.Transactions;
+using GrainDb.Grains.Hosting;
+using GrainDb.Grains.Placement;
+using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Keyspaces;
+using GrainDb.Interfaces.Nodes;
+
+namespace GrainDb.Grains.Backups;
+
+/// <summary>Reserves room for a hidden keyspace, and fills it from its parts in a chain (ADR 0084).</summary>
+internal sealed class KeyspaceFilling(
+    KeyspaceTransfer transfer,
+    LiveNodes live,
+    CopyRoom room,
+    CoordinatorContext context,
+    StorageOptions storage
+)
+{
+    /// <summary>Smaller buffers mean more requests to the store.</summary>
+    private long MergeBytes => Math.Clamp(storage.MemoryBudgetBytes / 4, 16 << 20, 256 << 20);
+
+    /// <returns>Whether a version names a lease.</returns>
+    public async Task<bool> RunAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
+    {
+        var sagas = SystemKeyspaces.HasSagas(map.Keyspace.Name) ? await ReadDefinitionsAsync(run, plan) : null;
+
+        // A chain has all versions since its full backup, which may be far more than the cluster ever held. A keyspace
+        // without history has its floor at the backup's own moment.
+        var floor = Timestamp.Later(saved.Part.HistoryFrom, plan.At.Add(-map.Keyspace.Retention));
+        var (isStrong, hasLeasedKeys) = (map.Keyspace.Family == KeyspaceFamily.Strong, false);
+        using var merge = new PartMerge(saved, MergeBytes);
+        var blocks = isStrong ? merge.ReadBetween(floor, plan.At) : saved.ReadBlocks();
+        var sizes = await MeasureAsync(run, map, saved, blocks);
+        await ReserveAsync(run, map, sizes, releases: false);
+        await ForEachAsync(run, merge, sagas?.Rewind(blocks) ?? blocks, block =>
+        {
+            hasLeasedKeys |= isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
+            return transfer.WriteAsync(run, map, block);
+        });
+        if (isStrong)
+            await transfer.SealAsync(run, map, floor);
+        await ReserveAsync(run, map, sizes, releases: true);
+        return hasLeasedKeys;
+    }
+
+    /// <summary>A damaged version can be refused before its block is checked. The error must name the file.</summary>
+    private static async Task ForEachAsync(
+        JobRun run,
+        PartMerge merge,
+        IEnumerable<IReadOnlyList<MvccRow>> blocks,
+        Func<IReadOnlyList<MvccRow>, Task> take
+    )
+    {
+        try
+        {
+            foreach (var block in blocks)
+            {
+                await run.ContinueAsync();
+                await take(block);
+            }
+        }
+        catch (Exception exception)
+            when (exception
+                    is not (
+                        IOException
+                        or OperationCanceledException
+                        or GrainDbException { Failure.Code: not ErrorCode.InvalidRequest }
+                    )
+            )
+        {
+            merge.CheckReturned();
+            throw;
+        }
+    }
+
+    private async Task<RestoredSagas> ReadDefinitionsAsync(JobRun run, RestorePlan plan)
+    {
+        var sagas = new RestoredSagas(plan.At, context.Clock.Now());
+        foreach (var (saved, _) in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas))
+        {
+            using var merge = new PartMerge(saved, MergeBytes);
+            await ForEachAsync(run, merge, merge.ReadBetween(saved.Part.HistoryFrom, plan.At), block =>
+            {
+                sagas.NoteDefinitions(block);
+                return Task.CompletedTask;
+            });
+        }
+
+        return sagas;
+    }
+
+    /// <summary>
+    /// Tells what each range gets. The size of the parts says little, because keys are not spread evenly, and old
+    /// versions are left out. But if each node has room for all parts beside equal shares, those do, and spare a
+    /// download.
+    /// </summary>
+    private async Task<long[]> MeasureAsync(
+        JobRun run,
+        KeyspaceMap map,
+        SavedKeyspace saved,
+        IEnumerable<IReadOnlyList<MvccRow>> blocks
+    )
+    {
+        var (sizes, total) = (new long[map.Ranges.Count], saved.Parts.Sum(each => each.Part.Blocks.Length));
+        if (total == 0 || await HaveRoomAsync(map, 2 * total))
+        {
+            Array.Fill(sizes, total / sizes.Length);
+            return sizes;
+        }
+
+        var isStrong = map.Keyspace.Family == KeyspaceFamily.Strong;
+        foreach (var block in blocks)
+        {
+            await run.ContinueAsync();
+            foreach (var (key, version) in block)
+                sizes[map.IndexOf((isStrong ? key : map.RoutingKeyOf(key)).Span)] += key.Length + version.Value.Length;
+        }
+
+        return sizes;
+    }
+
+    private async Task<bool> HaveRoomAsync(KeyspaceMap map, long bytes)
+    {
+        var replicas = map.Ranges.SelectMany(range => range.Nodes, (range, node) => (Node: node, range.Id));
+        foreach (var (node, range) in replicas.DistinctBy(replica => replica.Node, StringComparer.Ordinal))
+        {
+            var refusal = await TryReserveAsync(node, new(range, bytes, Waiting: range));
+            await TryReserveAsync(node, new(range, Bytes: 0, Waiting: range));
+            if (refusal is not null)
+                return false;
+        }
+
+        return true;
+    }
+
+    private async Task ReserveAsync(JobRun run, KeyspaceMap map, long[] sizes, bool releases)
+    {
+        foreach (var (range, bytes) in map.Ranges.Zip(sizes).Where(sized => sized.Second > 0))
+        {
+            await run.ContinueAsync();
+            var request = new RoomRequest(range.Id, releases ? 0 : bytes, Waiting: range.Id);
+            var refusals = await Task.WhenAll(range.Nodes.Select(name => TryReserveAsync(name, request)));
+            if (refusals.OfType<Failure>().FirstOrDefault() is { } refused)
+                throw BackupFailures.Of(
+                    refused.Code,
+                    $"keyspace '{map.Keyspace.Name}' is not restored: {refused.Detail}"
+                );
+        }
+    }
+
+    /// <summary>A restore goes on without a node that does not answer.</summary>
+    private async Task<Failure?> TryReserveAsync(string name, RoomRequest request)
+    {
+        try
+        {
+            return live.Find(name) is null ? null : await room.ReserveAsync(name, request);
+        }
+        catch (Exception exception) when (GrainCalls.IsCallFailure(exception))
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using GrainDb.Engine.Catalog;
+using GrainDb.Interfaces.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace GrainDb.Server;
+
+/// <summary>
+/// Tells when the silo's own code may use its node: when that is ready, and has had the restore of
+/// <see cref="GrainDbOptions.AwaitRestore"/>.
+/// </summary>
+internal sealed class SiloReadiness(
+    IClusterView cluster,
+    ICatalog catalog,
+    IServiceProvider services,
+    bool awaitsRestore
+)
+{
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
+
+    private bool LacksRestore => awaitsRestore && catalog.Current?.RestoredFrom is null;
+
+    public async Task WaitAsync(CancellationToken cancellationToken)
+    {
+        await cluster.WaitUntilReadyAsync(cancellationToken).ConfigureAwait(false);
+        while (LacksRestore)
+        {
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.ThrowIfCancellationRequested();
+            await Task.Delay(Poll, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    public async Task<string?> WhyNotAsync(CancellationToken cancellationToken) =>
+        await cluster.GetReadinessAsync(cancellationToken)
+        ?? (LacksRestore ? $"{nameof(GrainDbOptions.AwaitRestore)} is set; run `graindb restore latest`" : null);
+}
