@@ -1,5 +1,6 @@
 using System.Text;
 using GrainDb.Cluster.Tests.Hosting;
+using GrainDb.Cluster.Tests.Sagas;
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
@@ -83,6 +84,7 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         await AssertRefusedAsync(ErrorCode.SnapshotTooOld, () =>
             _nodes.BeginAsync(new RestoreRequest("next", deleted, "shop", "gap"))
         );
+        Assert.Equal(2, (await _nodes.Backups.ListAsync(Cancellation)).Spans.Count);
     }
 
     [LongFact]
@@ -160,9 +162,10 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         var saved = SavedKeyspace
             .At(directory.ChainOf(directory.Open("next")), at)
             .Single(one => one.Part.Keyspace.Name == "log");
+        using var merge = new PartMerge(saved, memoryBytes: 0);
         Assert.Equal(
             [at, atFloor, kept],
-            saved.ReadBetween(floor, at).SelectMany(block => block).Select(row => row.Version.Timestamp)
+            merge.ReadBetween(floor, at).SelectMany(block => block).Select(row => row.Version.Timestamp)
         );
         await _nodes.RestoreAsync(new("next", Keyspace: "shop", As: "copy"));
         Assert.True(await HasAsync("copy", "z"));
@@ -224,6 +227,59 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
                     GrainDbCluster.Timeout,
                     Cancellation
                 );
+    }
+
+    [LongFact]
+    public async Task A_backup_that_outgrows_its_upload_begins_again()
+    {
+        var writes = 0;
+        GrainDbCluster.FilesOf(Cluster.Nodes[0]).Disturbance = (path, _) =>
+        {
+            if (path.EndsWith(".partial", StringComparison.Ordinal) && ++writes == 4)
+                throw new UploadTooSmallException(1);
+        };
+
+        await _nodes.BackUpAsync(new("a"));
+
+        await _nodes.RestoreAsync(new("a", Keyspace: "shop", As: "copy"));
+        Assert.True(writes > 4 && await HasAsync("copy", "a"));
+    }
+
+    [LongFact]
+    public async Task Sagas_tell_their_changes_beyond_their_own_retention()
+    {
+        await _nodes.BackUpAsync(new("full"));
+        await new SagaClient(Cluster).DefineAsync("new", SagaClient.Definition);
+        await Cluster.ClockAsync(TimeSpan.FromMinutes(30));
+        foreach (var range in Meta.FindActive(SystemKeyspaces.Sagas)!.Ranges)
+            await Cluster.Service<IGrainFactory>(0).GetGrain<IKeyRangeGrain>(range.Id.Value).CollectGarbageAsync();
+
+        await _nodes.BackUpAsync(new("next", Since: "full"));
+
+        var next = new BackupDirectory(Cluster.Service<IWalFileSystem>(0), _backups.Path).Open("next");
+        Assert.Contains(next.Manifest.Parts, part =>
+            part is { Keyspace.Name: SystemKeyspaces.Sagas, IsIncremental: true, Blocks.Length: > 0 }
+        );
+    }
+
+    [LongFact]
+    public async Task Only_a_new_cluster_takes_over_the_lead_of_a_backup_and_only_up_to_a_day()
+    {
+        await Cluster.ClockAsync(TimeSpan.FromHours(2));
+        var ahead = (await Cluster.PutAsync(0, "shop", "k", "ahead")).Version;
+        await _nodes.BackUpAsync(new("hours"));
+        await Cluster.ClockAsync(TimeSpan.FromDays(8));
+        await _nodes.BackUpAsync(new("days"));
+        await using var fresh = await BackupCluster.StartAsync(3, _backups);
+        await AssertRefusedAsync(ErrorCode.InvalidRequest, () => fresh.BeginAsync(new RestoreRequest("days")));
+        await AssertRefusedAsync(ErrorCode.InvalidRequest, () =>
+            fresh.BeginAsync(new RestoreRequest("hours", Keyspace: "shop"))
+        );
+
+        await fresh.RestoreAsync(new("hours"));
+
+        Assert.Equal(ahead, (await fresh.Cluster.GetAsync(0, "shop", "k")).Version);
+        Assert.True((await fresh.Cluster.PutAsync(1, "shop", "k", "later")).Version > ahead);
     }
 
     private async Task<Timestamp> DeleteAsync(string keyspace, string key)

@@ -59,7 +59,7 @@ public sealed class StoredBackupsTests
         public BackupFile Open(string name) =>
             Opening?.Invoke() ?? throw new BackupStoreException($"cannot read {name}");
 
-        public IBackupUpload BeginUpload(BackupLink backup) => throw new NotSupportedException();
+        public IBackupUpload BeginUpload(BackupLink backup, long expectedBytes) => throw new NotSupportedException();
 
         public void DiscardUploads(IReadOnlyList<BackupLink> failed, DateTimeOffset now) =>
             throw new NotSupportedException();

@@ -25,6 +25,7 @@ public sealed class BackupScheduleTests
     [InlineData(nameof(BackupFaults.PruneContinued), "is continued")]
     [InlineData(nameof(BackupFaults.PruneAnyDatabase), "is not its own")]
     [InlineData(nameof(BackupFaults.ContinueBroken), "lacks a file")]
+    [InlineData(nameof(BackupFaults.ContinueAnyHistory), "never had")]
     public async Task A_broken_schedule_is_noticed(string fault, string words) =>
         await Task.Run(
             () =>
@@ -64,6 +65,7 @@ public sealed class BackupScheduleTests
         Assert.Equal(At(0), Free(40, slow, next));
         Assert.Equal(Timestamp.Max, Free(32, slow));
         Assert.Equal(At(80), Free(92, slow, Job(90, 91, BackupJobState.Failed), Job(92, 92, BackupJobState.Running)));
+        Assert.Equal(At(0), Free(60.5, Job(0, 1, BackupJobState.Done), Job(5, 60, BackupJobState.Failed)));
         Assert.Equal(Timestamp.Zero, Free(40, slow, next with { Backup = "mine" }));
 
         // The schedule waits for the restore of another keyspace, unless it had stopped long before.
@@ -89,9 +91,33 @@ public sealed class BackupScheduleTests
     {
         var full = Entry(Ours, 0, null);
         var next = Entry(Ours, 5, full);
-        Assert.Equal([next, full], Schedule.ChainToContinue(new([full, next, Entry(Theirs, 6, null)]), Ours, At(19)));
-        Assert.Empty(Schedule.ChainToContinue(new([full, next]), Ours, At(20)));
-        Assert.Empty(Schedule.ChainToContinue(new([full, next, Entry(Ours, 6, null, "mine")]), Ours, At(10)));
+        BackupJob[] done = [JobOf(next)],
+            failed = [JobOf(next), Job(20, 21, BackupJobState.Failed)];
+        Assert.Equal([next, full], Schedule.ChainToContinue(new([full, next, Entry(Theirs, 6, null)]), done, At(19)));
+        Assert.Empty(Schedule.ChainToContinue(new([full, next]), done, At(20)));
+        Assert.Empty(Schedule.ChainToContinue(new([full, next]), done, At(10), damageFoundAt: At(7).ToTime()));
+        Assert.Equal([next, full], Schedule.ChainToContinue(new([full, next]), failed, At(22)));
+        Assert.Empty(Schedule.ChainToContinue(new([full, next, Entry(Ours, 6, null, "mine")]), done, At(10)));
+    }
+
+    [Fact]
+    public void A_leap_of_the_clocks_costs_one_chain()
+    {
+        List<BackupEntry> all = [.. Enumerable.Range(0, 5).Select(chain => Entry(Ours, 20 * chain, null))];
+        Assert.Empty(Schedule.Expired(new(all), Ours, At(80).ToTime()));
+        Assert.Equal([all[0]], Schedule.Expired(new(all), Ours, At(9000).ToTime()));
+        Assert.Equal([all[1]], Schedule.Expired(new([.. all[1..], Entry(Ours, 9000, null)]), Ours, At(9001).ToTime()));
+    }
+
+    [Fact]
+    public void A_deleted_keyspace_waits_for_three_attempts_or_an_hour_without_any()
+    {
+        BackupJob[] failed = [.. Enumerable.Range(1, 3).Select(minute => Job(minute, minute, BackupJobState.Failed))];
+        Assert.True(BackupSchedule.GivesUpDeleted(failed, At(0), At(4).ToTime()));
+        Assert.False(BackupSchedule.GivesUpDeleted(failed, At(1.5), At(60).ToTime()));
+        Assert.True(BackupSchedule.GivesUpDeleted(failed, At(1.5), At(62).ToTime()));
+        Assert.False(BackupSchedule.GivesUpDeleted([Job(0, 90, BackupJobState.Done)], At(1), At(90).ToTime()));
+        Assert.False(BackupSchedule.GivesUpDeleted([Job(2, 0, BackupJobState.Running)], At(1), At(90).ToTime()));
     }
 
     [Fact]
@@ -110,7 +136,13 @@ public sealed class BackupScheduleTests
         Assert.Same(all[1], Latest(Fresh, new("latest")));
         Assert.Same(all[1], Latest(Fresh, new("latest", Keyspace: "k")));
 
+        // An abandoned attempt, the restore of an earlier moment, and a restore of all that was saved.
         all.Add(Entry(Fresh, 25, null) with { KeyspacesCreatedAt = [At(22)] });
+        Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest")));
+        Assert.Same(all[1], Latest(Guid.Empty, new("latest") { Database = all[0].DatabaseName }));
+        all[3] = all[3] with { RestoredFrom = [new(Ours, At(7))] };
+        Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest")));
+        all[3] = all[3] with { RestoredFrom = [new(Ours, At(10))] };
         Assert.Same(all[3], Latest(Guid.Empty, new("latest")));
         Assert.Same(all[0], Latest(Guid.Empty, new("latest", At(5))));
         Assert.Same(all[1], Latest(Fresh, new("latest", At(6), "k")));
@@ -121,6 +153,9 @@ public sealed class BackupScheduleTests
             ErrorCode.BackupConflict,
             Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest"))).Failure.Code
         );
+
+        // With a wrong prefix, a new cluster finds only itself.
+        Assert.Throws<GrainDbException>(() => LatestBackup.Choose(new([all[2]]), Fresh, new("latest")));
 
         BackupEntry Latest(Guid own, RestoreRequest request) => LatestBackup.Choose(new(all), own, request);
     }
@@ -146,12 +181,13 @@ public sealed class BackupScheduleTests
     }
 
     /// <summary>
-    /// Two databases with skewed clocks share a store with their operators. Time leaps, files get lost, and pruning
-    /// dies. Returns the first broken promise.
+    /// Two databases with skewed clocks share a store with their operators. Time leaps, files get lost, disks are put
+    /// back, and pruning dies. Returns the first broken promise.
     /// </summary>
     private static string? Run(int seed)
     {
         var (random, store, time) = (new Random(seed), new List<BackupEntry>(), 0.0);
+        var history = new List<BackupEntry>();
         for (var step = 0; step < 150; step++)
         {
             time += random.Next(30) == 0 ? 100 : random.NextDouble() * 4;
@@ -166,14 +202,16 @@ public sealed class BackupScheduleTests
                 case 1 when some is not null:
                     store.Remove(some);
                     break;
+                case 2 when some is not null:
+                    history.RemoveAll(entry => entry.Database == database && entry.Timestamp >= some.Timestamp);
+                    break;
                 case > 4:
-                    store.Add(
-                        Entry(
-                            database,
-                            now,
-                            Schedule.ChainToContinue(new(store), database, At(now)) is [var last, ..] ? last : null
-                        )
-                    );
+                    var jobs = history.FindAll(entry => entry.Database == database).ConvertAll(JobOf);
+                    var chain = Schedule.ChainToContinue(new(store), jobs, At(now));
+                    if (!chain.All(history.Contains))
+                        return $"seed {seed}: the new chain has writes that the database never had";
+                    store.Add(Entry(database, now, chain is [var last, ..] ? last : null));
+                    history.Add(store[^1]);
                     if (ChainOf(store[^1])[^1].Since is not null)
                         return $"seed {seed}: the new chain lacks a file";
                     break;
@@ -184,9 +222,9 @@ public sealed class BackupScheduleTests
         }
 
         store.RemoveAll(IsManual);
-        store.Add(Entry(Ours, time + 10, null));
+        store.AddRange(Enumerable.Range(0, 4).Select(chain => Entry(Ours, time + 10 + (20 * chain), null)));
         return Prune(Ours, time + 100, int.MaxValue)
-            ?? (store.Count(entry => entry.Database == Ours) == 1 ? null : $"seed {seed}: old chains stay");
+            ?? (store.Count(entry => entry.Database == Ours) == 4 ? null : $"seed {seed}: old chains stay");
 
         static bool IsManual(BackupEntry entry) => entry.Name.Contains("mine", StringComparison.Ordinal);
 
@@ -227,6 +265,14 @@ public sealed class BackupScheduleTests
             HasKeys = true,
             Keyspaces = ["k"],
             KeyspacesCreatedAt = [Timestamp.Zero],
+        };
+
+    private static BackupJob JobOf(BackupEntry entry) =>
+        Job(0, 0, BackupJobState.Done) with
+        {
+            Id = $"{entry.Link.Id:N}",
+            Backup = entry.Name,
+            Timestamp = $"{entry.Timestamp}",
         };
 
     private static BackupJob Job(double from, double to, BackupJobState state) =>

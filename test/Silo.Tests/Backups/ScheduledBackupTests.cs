@@ -1,24 +1,15 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using GrainDb.Engine.Backups;
-using GrainDb.Interfaces.Keys;
-using GrainDb.Silo.Tests.Processes;
 using GrainDb.Silo.Tests.Servers;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Backups;
 
 /// <summary>Processes that back up to a real S3 server, and an operator with the commands of the manual.</summary>
-public sealed class ScheduledBackupTests : MemoryTestBase
+public sealed class ScheduledBackupTests : BucketTestBase
 {
-    private const string Place = $"s3://{S3Server.Bucket}/shop";
-    private const int ValueBytes = 100_000;
-
-    private Dictionary<string, string> _settings = [];
-
     [LongFact]
     public async Task Three_moments_come_back_from_the_bucket_alone_after_a_kill_and_an_outage()
     {
@@ -27,7 +18,7 @@ public sealed class ScheduledBackupTests : MemoryTestBase
             ("BackupFullEvery", "40s"),
             ("BackupMegabytesPerSecond", "1")
         );
-        await StartAsync("three processes", _settings);
+        await StartAsync("three processes", Variables);
         using (
             var body = new StringContent(
                 """{"partitioning":"hash","partitions":8}""",
@@ -62,12 +53,12 @@ public sealed class ScheduledBackupTests : MemoryTestBase
         Assert.Matches("is whole", await RunAsync(0, "backup", "verify", $"{Place}/{newest}.backup"));
 
         // Each new cluster has a schedule too, and puts its own backups beside the others.
-        (_settings["GrainDb__BackupEvery"], _settings["GrainDb__BackupMegabytesPerSecond"]) = ("30m", "32");
+        (Variables["GrainDb__BackupEvery"], Variables["GrainDb__BackupMegabytesPerSecond"]) = ("30m", "32");
         foreach (var moment in moments)
         {
             await KillAsync();
             Directory.Delete(DataDirectory, recursive: true);
-            await StartAsync("one node", _settings);
+            await StartAsync("one node", Variables);
             await UntilAsync(async () => (await StatusAsync())["newest"] is not null);
             await RunAsync(0, "restore", "latest", "--at", moment);
             var expected = writes
@@ -112,11 +103,11 @@ public sealed class ScheduledBackupTests : MemoryTestBase
             ("BackupFullEvery", "15s"),
             ("BackupKeep", "10s")
         );
-        await StartAsync("one node", _settings);
+        await StartAsync("one node", Variables);
         var foreign = await AwaitBackupAsync();
         await KillAsync();
         Directory.Delete(DataDirectory, recursive: true);
-        await StartAsync("one node", _settings);
+        await StartAsync("one node", Variables);
         var first = await AwaitBackupAsync();
         await RunAsync(0, "backup", "--to", "auto-mine");
 
@@ -138,8 +129,8 @@ public sealed class ScheduledBackupTests : MemoryTestBase
     public async Task Ten_times_the_budget_fits_a_small_heap_and_an_idle_keyspace_adds_nothing()
     {
         await using var store = await StartStoreAsync(("MemoryMegabytes", "32"));
-        _settings["DOTNET_GCHeapHardLimit"] = $"0x{192 << 20:X}";
-        await StartAsync("one node", _settings);
+        Variables["DOTNET_GCHeapHardLimit"] = $"0x{192 << 20:X}";
+        await StartAsync("one node", Variables);
         var written = await FillAsync("default", 320 << 20);
 
         Assert.InRange(await BackUpAsync("--to", "full"), 320 << 20, 330 << 20);
@@ -169,7 +160,7 @@ public sealed class ScheduledBackupTests : MemoryTestBase
         var port = TestPorts.TakeRow(2);
         await using var server = GrainDbProcess.Start(
             directory.Path,
-            _settings,
+            Variables,
             "--regions=eu,us",
             "--auth=keys",
             $"--http=http://127.0.0.1:{port}"
@@ -202,25 +193,6 @@ public sealed class ScheduledBackupTests : MemoryTestBase
         }
     }
 
-    private static string VersionOf(HttpResponseMessage answer) => answer.Headers.ETag!.Tag.Trim('"');
-
-    private static async Task UntilAsync(Func<Task<bool>> isDone)
-    {
-        using var limit = new CancellationTokenSource(Hanging.Limit);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
-        while (!await isDone())
-            await timer.WaitForNextTickAsync(limit.Token);
-    }
-
-    private async Task<S3Server> StartStoreAsync(params (string Key, string Value)[] settings)
-    {
-        var store = await S3Server.StartAsync();
-        _settings = new(store.Variables) { ["GrainDb__Backups"] = Place };
-        foreach (var (key, value) in settings)
-            _settings[$"GrainDb__{key}"] = value;
-        return store;
-    }
-
     /// <summary>
     /// The first node runs the schedule. It stands still for the last look, so its upload stays open.
     /// </summary>
@@ -237,72 +209,4 @@ public sealed class ScheduledBackupTests : MemoryTestBase
                 Processes[0].Resume();
             return isOpen;
         });
-
-    /// <summary>Waits for a backup that has all that was written so far, and returns its name.</summary>
-    private async Task<string> AwaitBackupAsync()
-    {
-        Assert.True(Timestamp.TryParse(await PutAsync("/v1/kv/default/mark", [1]), out var mark));
-        string? newest = null;
-        await UntilAsync(async () =>
-            string.CompareOrdinal(newest = (string?)(await StatusAsync())["newest"], BackupSchedule.NameAt(mark)) > 0
-        );
-        return newest!;
-    }
-
-    private async Task<JsonNode> StatusAsync() => (await JsonAsync("/v1/nodes"))["backups"]!;
-
-    private async Task<JsonNode> JsonAsync(string path) =>
-        JsonNode.Parse(await GetAsync(path, process: Processes.Count - 1))!;
-
-    /// <summary>At the last node, which no test kills early.</summary>
-    private Uri UrlOf(string path) => UrlOf(Processes.Count - 1, path);
-
-    private async Task<List<Written>> FillAsync(string keyspace, int bytes)
-    {
-        var all = Enumerable
-            .Range(0, (bytes / ValueBytes) + 1)
-            .Select(number => new Written($"/v1/kv/{keyspace}/{number}", number, ValueBytes))
-            .ToList();
-        foreach (var some in all.Chunk(8))
-            await Task.WhenAll(some.Select(each => PutAsync(each.Path, ValueOf(each.Number, each.Bytes))));
-        return all;
-    }
-
-    /// <summary>
-    /// Repeats as a client does, under one idempotency key, so that each write has one known version.
-    /// </summary>
-    private async Task<string> PutAsync(string path, byte[] value)
-    {
-        var (key, version) = ($"{Guid.NewGuid():N}", "");
-        await UntilAsync(async () =>
-        {
-            using var request = new HttpRequestMessage(HttpMethod.Put, UrlOf(path))
-            {
-                Content = new ByteArrayContent(value),
-            };
-            request.Headers.Add("Idempotency-Key", key);
-            using var answer = await Http.SendAsync(request, Token);
-            if (
-                answer.StatusCode
-                is HttpStatusCode.TooManyRequests
-                    or HttpStatusCode.ServiceUnavailable
-                    or HttpStatusCode.GatewayTimeout
-            )
-                return false;
-            version = VersionOf(answer.EnsureSuccessStatusCode());
-            return true;
-        });
-        return version;
-    }
-
-    private async Task<string> RunAsync(int exitCode, params string[] arguments)
-    {
-        await using var verb = GrainDbProcess.Start(
-            DataDirectory,
-            _settings,
-            [.. arguments, "--endpoint", $"{UrlOf("")}", "--timeout", "60s"]
-        );
-        Assert.True(await verb.ExitAsync(Token) == exitCode, verb.Output + verb.Errors);
-        return verb.Output;
-    }
 }

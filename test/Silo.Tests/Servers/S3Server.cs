@@ -1,10 +1,11 @@
+using System.Text;
 using Amazon.Runtime;
 using Amazon.S3;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Servers;
 
-/// <summary>SeaweedFS with one bucket and one key. <c>.ci/long backups</c> installs it.</summary>
+/// <summary>SeaweedFS with one bucket and one key, behind a relay. <c>.ci/long backups</c> installs it.</summary>
 internal sealed class S3Server : ServerProcess
 {
     public const string Bucket = "bucket";
@@ -12,7 +13,12 @@ internal sealed class S3Server : ServerProcess
 
     private const string Variable = "GRAINDB_TESTS_WEED";
 
-    public string Endpoint => $"http://127.0.0.1:{Port}";
+    public S3Relay Relay => field ??= new(Direct, Effort.FirstSeed);
+
+    public string Endpoint => Relay.TlsEndpoint;
+
+    /// <summary>Only for what a test itself prepares and checks.</summary>
+    private string Direct => $"http://127.0.0.1:{Port}";
 
     /// <summary>With these, a process asks no other address for its keys.</summary>
     public Dictionary<string, string> Variables =>
@@ -23,6 +29,7 @@ internal sealed class S3Server : ServerProcess
             ["AWS_SESSION_TOKEN"] = "",
             ["AWS_EC2_METADATA_DISABLED"] = "true",
             ["GrainDb__S3Endpoint"] = Endpoint,
+            ["SSL_CERT_FILE"] = Directory["store.pem"],
         };
 
     protected override int EndSignal => 9;
@@ -36,6 +43,7 @@ internal sealed class S3Server : ServerProcess
         try
         {
             await server.StartAsync(server.ConnectAsync, program, server.Prepare());
+            await server.Relay.StartAsync();
             return server;
         }
         catch
@@ -50,7 +58,7 @@ internal sealed class S3Server : ServerProcess
             new BasicAWSCredentials(KeyId, Password),
             new AmazonS3Config
             {
-                ServiceURL = Endpoint,
+                ServiceURL = Direct,
                 ForcePathStyle = true,
                 AuthenticationRegion = "us-east-1",
                 MaxErrorRetry = 0,
@@ -65,7 +73,15 @@ internal sealed class S3Server : ServerProcess
             ?? [];
     }
 
-    public async Task PutAsync(string key, string content)
+    public override async ValueTask DisposeAsync()
+    {
+        await Relay.DisposeAsync();
+        await base.DisposeAsync();
+    }
+
+    public Task PutAsync(string key, string content) => PutAsync(key, Encoding.UTF8.GetBytes(content));
+
+    public async Task PutAsync(string key, byte[] content)
     {
         using var client = NewClient();
         await client.PutObjectAsync(
@@ -73,7 +89,7 @@ internal sealed class S3Server : ServerProcess
             {
                 BucketName = Bucket,
                 Key = key,
-                ContentBody = content,
+                InputStream = new MemoryStream(content),
                 UseChunkEncoding = false,
             }
         );
@@ -93,6 +109,7 @@ internal sealed class S3Server : ServerProcess
               "credentials": [{"accessKey": "{{KeyId}}", "secretKey": "{{Password}}"}]}]}
             """
         );
+        File.WriteAllText(Directory["store.pem"], Relay.CertificatePem);
         var ports = "master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc s3.port.grpc";
         return
         [
@@ -105,6 +122,7 @@ internal sealed class S3Server : ServerProcess
             "-volume.max=32",
             "-volume.minFreeSpace=0",
             "-s3",
+            "-s3.domainName=localhost",
             "-s3.port.iceberg=0",
             $"-s3.port={Port}",
             $"-s3.config={Directory["s3.json"]}",
