@@ -66,7 +66,11 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
                     _hasAnswered = true;
                 if (attempt == 1)
                     failingSince = TimeProvider.System.GetTimestamp();
-                var patience = isBrief || !_hasAnswered ? BriefPatience : Patience;
+                var isThrottled =
+                    exception
+                    is AmazonServiceException { ErrorCode: "SlowDown" }
+                        or AmazonServiceException { StatusCode: HttpStatusCode.TooManyRequests };
+                var patience = (isBrief && !isThrottled) || !_hasAnswered ? BriefPatience : Patience;
                 if (!MayPass(exception) || TimeProvider.System.GetElapsedTime(failingSince) >= patience)
                     throw Translate(exception, $"{address}: cannot {action}: {Explain(exception, timeout)}");
             }

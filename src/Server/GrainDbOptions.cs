@@ -54,7 +54,7 @@ public sealed class GrainDbOptions
     public TimeSpan BackupKeep { get; set; } = BackupSchedule.DefaultKeep;
 
     /// <summary>
-    /// Keeps grains and providers away from a new database until <c>graindb restore</c> has restored everything into
+    /// Keeps grains and providers away from the database until <c>graindb restore</c> has restored everything into
     /// it, through <see cref="HttpPort"/>. It has no effect on a database that was restored.
     /// </summary>
     public bool AwaitRestore { get; set; }

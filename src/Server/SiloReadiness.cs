@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Server;
 
@@ -9,13 +10,16 @@ namespace GrainDb.Server;
 /// Tells when the silo's own code may use its node: when that is ready, and has had the restore of
 /// <see cref="GrainDbOptions.AwaitRestore"/>.
 /// </summary>
-internal sealed class SiloReadiness(
+internal sealed partial class SiloReadiness(
     IClusterView cluster,
     ICatalog catalog,
     IServiceProvider services,
+    ILogger<SiloReadiness> logger,
     bool awaitsRestore
 )
 {
+    private const string Waiting = "AwaitRestore is set; run `graindb restore latest`, or restart without the setting";
+
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
 
     private bool LacksRestore => awaitsRestore && catalog.Current?.RestoredFrom is null;
@@ -23,6 +27,8 @@ internal sealed class SiloReadiness(
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
         await cluster.WaitUntilReadyAsync(cancellationToken).ConfigureAwait(false);
+        if (LacksRestore)
+            LogWaiting(logger);
         while (LacksRestore)
         {
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.ThrowIfCancellationRequested();
@@ -31,6 +37,8 @@ internal sealed class SiloReadiness(
     }
 
     public async Task<string?> WhyNotAsync(CancellationToken cancellationToken) =>
-        await cluster.GetReadinessAsync(cancellationToken)
-        ?? (LacksRestore ? $"{nameof(GrainDbOptions.AwaitRestore)} is set; run `graindb restore latest`" : null);
+        await cluster.GetReadinessAsync(cancellationToken) ?? (LacksRestore ? Waiting : null);
+
+    [LoggerMessage(2211, LogLevel.Warning, Waiting)]
+    private static partial void LogWaiting(ILogger logger);
 }

@@ -29,9 +29,6 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
 
     public IReadOnlyList<string> LeftOut { get; init; } = [];
 
-    /// <summary>Whether it has versions in a keyspace of users.</summary>
-    public bool HasKeys { get; init; }
-
     /// <summary>When its oldest keyspace was created.</summary>
     public Timestamp CreatedAt => KeyspacesCreatedAt.DefaultIfEmpty().Min();
 
@@ -48,7 +45,6 @@ internal sealed record BackupEntry(BackupLink Link, Guid Database, Timestamp Tim
             LeftOut = manifest.LeftOut,
             RestoredFrom = manifest.RestoredFrom,
             Deleted = [.. parts.Where(part => part.IsDeletedAt(manifest.Timestamp)).Select(part => part.Keyspace.Name)],
-            HasKeys = parts.Any(part => !part.Keyspace.IsSystem && part.Blocks.Length > 0),
             KeyspacesCreatedAt = [.. parts.Select(part => part.Keyspace.CreatedAt)],
             FullParts =
             [

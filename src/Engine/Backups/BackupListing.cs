@@ -46,16 +46,29 @@ internal sealed class BackupListing
         foreach (var backups in complete.GroupBy(entry => entry.DatabaseName, StringComparer.Ordinal))
         {
             var spans = new List<(Timestamp From, Timestamp To)>();
-            foreach (var entry in backups.OrderBy(entry => entry.HistoryFrom))
+            foreach (var span in MomentsOf(backups).OrderBy(span => span.From))
             {
-                if (spans is [.., var last] && entry.HistoryFrom <= last.To)
-                    spans[^1] = (last.From, Timestamp.Later(last.To, entry.Timestamp));
+                if (spans is [.., var last] && span.From <= last.To)
+                    spans[^1] = (last.From, Timestamp.Later(last.To, span.To));
                 else
-                    spans.Add((entry.HistoryFrom, entry.Timestamp));
+                    spans.Add(span);
             }
 
             foreach (var (from, to) in spans)
                 yield return new(backups.Key, from.ToTime(), to.ToTime());
+        }
+    }
+
+    /// <summary>No backup has the last moments of a keyspace that has vanished between two of them.</summary>
+    private static IEnumerable<(Timestamp From, Timestamp To)> MomentsOf(IEnumerable<BackupEntry> backups)
+    {
+        var (vanishedAt, expected) = (Timestamp.Zero, Enumerable.Empty<string>());
+        foreach (var entry in backups)
+        {
+            if (expected.Except(entry.Keyspaces, StringComparer.Ordinal).Any())
+                vanishedAt = entry.Timestamp;
+            expected = entry.Keyspaces.Except(entry.Deleted, StringComparer.Ordinal);
+            yield return (Timestamp.Later(entry.HistoryFrom, vanishedAt), entry.Timestamp);
         }
     }
 

@@ -30,8 +30,8 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     /// <summary>How long sagas and deleted keyspaces wait for a backup: the default retention.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
-    /// <summary>A deleted keyspace blocks its name and its disk space, so it outlasts only so many failures.</summary>
-    private const int MaxFailuresOfDeleted = 3;
+    /// <summary>A deleted keyspace may be the one that cannot be read, and must not stop all backups.</summary>
+    private const int MaxUnreadable = 3;
 
     public static string TimeName(Timestamp at) =>
         at.ToTime().ToString("yyyyMMdd'T'HHmmss.fff'Z'", CultureInfo.InvariantCulture);
@@ -82,7 +82,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     /// </summary>
     public static Timestamp SagasCollectableUpTo(IReadOnlyList<BackupJob> jobs, string keyspace, DateTimeOffset now)
     {
-        var last = LastSuccess(jobs);
+        var last = LastScheduled(jobs);
         return jobs.Where(job => job is { Kind: BackupJobKind.Backup, State: BackupJobState.Done })
             .Where(job => (job.Id == last?.Id || !IsScheduled(job)) && now - job.EndedAt < MaxWait)
             .Select(MomentOf)
@@ -91,16 +91,21 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
     }
 
     /// <summary>Whether a deleted keyspace no longer waits for the backup that would save its last changes.</summary>
-    public static bool GivesUpDeleted(IReadOnlyList<BackupJob> jobs, Timestamp deletedAt, DateTimeOffset now) =>
-        jobs.All(job => job.State != BackupJobState.Running)
-        && (
-            jobs.Count(job => IsScheduled(job) && job.State == BackupJobState.Failed && MomentOf(job) > deletedAt)
-                >= MaxFailuresOfDeleted
-            || (now - deletedAt.ToTime() > MaxWait && jobs.All(job => now - job.EndedAt > RetryPause + Handover))
-        );
+    /// <param name="jobs">The jobs of the catalog.</param>
+    /// <param name="unreadable">The backups since the deletion that could not read a keyspace.</param>
+    /// <param name="waited">By a monotonic clock, so that neither a stop nor a leap of the clocks counts.</param>
+    /// <param name="now">After a job that has succeeded, the schedule first gets its turn.</param>
+    public static bool GivesUpDeleted(
+        IReadOnlyList<BackupJob> jobs,
+        int unreadable,
+        TimeSpan waited,
+        DateTimeOffset now
+    ) =>
+        (unreadable >= MaxUnreadable || waited > MaxWait)
+        && jobs.All(job => job.State == BackupJobState.Failed || now - job.EndedAt > Handover);
 
     /// <summary>The backup that the schedule continues.</summary>
-    public static BackupJob? LastSuccess(IEnumerable<BackupJob> jobs) =>
+    public static BackupJob? LastScheduled(IEnumerable<BackupJob> jobs) =>
         jobs.Where(job => job.State == BackupJobState.Done && IsScheduled(job)).MaxBy(MomentOf);
 
     public static Timestamp MomentOf(BackupJob job) =>
@@ -132,7 +137,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
         DateTimeOffset? damageFoundAt = null
     )
     {
-        var link = LastSuccess(jobs) is { } success ? LinkOf(success) : null;
+        var link = LastScheduled(jobs) is { } success ? LinkOf(success) : null;
         if (listing.Entries.LastOrDefault(entry => entry.Link == link && entry.Timestamp < at) is not { } saved)
             return [];
         var later = listing
@@ -158,9 +163,15 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
 
     /// <summary>
     /// The backups to delete, in this order: after a crash at any point, each backup that is left still has its chain.
-    /// A chain goes if it ends before a full backup that is itself older than <see cref="Keep"/>.
+    /// A chain goes if it ends before a full backup that is itself older than <see cref="Keep"/>. That of the backup
+    /// <paramref name="continued"/> stays: after disks were put back, the schedule continues an older one.
     /// </summary>
-    public IReadOnlyList<BackupEntry> Expired(BackupListing listing, Guid database, DateTimeOffset now)
+    public IReadOnlyList<BackupEntry> Expired(
+        BackupListing listing,
+        Guid database,
+        DateTimeOffset now,
+        string? continued = null
+    )
     {
         var oldestNeeded = NewestOldFull(listing.Entries.Where(IsOwn), now);
         if (oldestNeeded is null || listing.Unread.Count > 0)
@@ -171,6 +182,7 @@ internal sealed record BackupSchedule(TimeSpan Every, TimeSpan FullEvery, TimeSp
                 .Entries.Where(entry => !BackupFaults.PruneContinued || IsOwn(entry))
                 .GroupBy(entry => listing.FirstOf(entry).Link)
                 .Where(chain => chain.All(entry => IsOwn(entry) && entry.Timestamp < oldestNeeded.Timestamp))
+                .Where(chain => chain.All(entry => entry.Name != continued))
                 .SelectMany(chain => BackupFaults.PruneOldestFirst ? chain : chain.Reverse()),
         ];
 

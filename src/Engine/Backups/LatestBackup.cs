@@ -63,8 +63,15 @@ internal static class LatestBackup
             fitting = Prefer(fitting, entry => entry.Keyspaces.Contains(keyspace));
         if (!request.At.IsZero)
             fitting = Prefer(fitting, entry => entry.CreatedAt <= request.At);
-        var isInUse = all.Any(entry => entry.Database == own && entry.HasKeys);
-        return Prefer(fitting, entry => (entry.Database == own) == isInUse);
+
+        // A database that was restored has chosen its own past over that of its ancestors.
+        var origins = fitting.LastOrDefault(entry => entry.Database == own)?.RestoredFrom ?? [];
+        return
+        [
+            .. fitting.Where(entry =>
+                origins.All(origin => origin.Database != entry.Database || origin.Database == own)
+            ),
+        ];
     }
 
     /// <summary>

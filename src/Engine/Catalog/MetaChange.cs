@@ -10,8 +10,8 @@ internal readonly record struct MetaChange(string Key, byte[]? Row)
 {
     public static MetaChange Put<T>(string key, T row) => new(key, MetaRows.Encode(row));
 
-    public static MetaChange Put(KeyspaceDescriptor keyspace, KeyspaceState state) =>
-        Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state));
+    public static MetaChange Put(KeyspaceDescriptor keyspace, KeyspaceState state, Timestamp deletedAt = default) =>
+        Put(MetaRows.KeyspaceKey(keyspace.Name), new KeyspaceRow(keyspace, state) { DeletedAt = deletedAt });
 
     public static MetaChange Delete(string key) => new(key, null);
 

@@ -2,6 +2,7 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using Microsoft.Extensions.Logging;
 
@@ -24,6 +25,9 @@ internal sealed class BackupCleanUp(
     /// </summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(5);
 
+    /// <summary>When this node first saw each deletion that waits for a backup.</summary>
+    private Dictionary<Timestamp, long> _seenAt = [];
+
     public RunsOn RunsOn => RunsOn.FirstLiveNode;
 
     public TimeSpan Interval => TimeSpan.FromSeconds(1);
@@ -39,6 +43,10 @@ internal sealed class BackupCleanUp(
 
     public IEnumerable<JobStep> Next(CatalogSnapshot snapshot)
     {
+        _seenAt = snapshot
+            .AwaitingBackup.Select(row => row.DeletedAt)
+            .Distinct()
+            .ToDictionary(at => at, at => _seenAt.GetValueOrDefault(at, databaseTime.GetTimestamp()));
         if (snapshot.RunningJob is { } running && CheckAlive(running) is not null)
             return [Step(stopping => FailAsync(running, stopping))];
         if (snapshot.Abandoned.Count > 0)
@@ -67,7 +75,12 @@ internal sealed class BackupCleanUp(
         !snapshot.HasBackupSchedule
         || BackupSchedule.GivesUpDeleted(
             [.. snapshot.BackupJobs.Select(row => row.Job)],
-            deleted.DeletedAt,
+            snapshot.BackupJobs.Count(row =>
+                row.Cause == BackupFailureCause.Keyspace
+                && BackupSchedule.IsScheduled(row.Job)
+                && BackupSchedule.MomentOf(row.Job) > deleted.DeletedAt
+            ),
+            databaseTime.GetElapsedTime(_seenAt[deleted.DeletedAt]),
             databaseTime.GetUtcNow()
         );
 

@@ -46,6 +46,10 @@ internal static partial class BackupLog
     [LoggerMessage(2209, LogLevel.Warning, "deleted keyspace '{Keyspace}' is erased without a last backup")]
     public static partial void ErasedUnsaved(ILogger logger, string keyspace);
 
-    [LoggerMessage(2210, LogLevel.Warning, "the catalog does not know backup '{Since}', so the new one is full")]
+    [LoggerMessage(
+        2210,
+        LogLevel.Warning,
+        "the backup is full: the catalog does not know '{Since}', or a restore has found damage since"
+    )]
     public static partial void NotContinued(ILogger logger, string since);
 }

@@ -56,7 +56,8 @@ internal static class SuccessionRows
                     FailedOverAt = failover.SwitchedAt,
                     Generation = map.Keyspace.Generation + 1,
                 },
-                map.State
+                map.State,
+                map.DeletedAt
             );
     }
 

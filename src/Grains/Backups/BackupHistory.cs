@@ -28,6 +28,10 @@ internal static class BackupHistory
     public static BackupJob? LastDamage(IReadOnlyList<BackupJobRow> jobs) =>
         jobs.Where(row => row.FoundDamage).MaxBy(row => row.Job.StartedAt)?.Job;
 
+    /// <summary>The same, until a new chain has begun.</summary>
+    public static BackupJob? OpenDamage(IReadOnlyList<BackupJobRow> jobs) =>
+        LastDamage(jobs) is { } restore && restore.StartedAt > SoundSince(jobs) ? restore : null;
+
     public static BackupStatus? StatusOf(CatalogSnapshot snapshot, DateTimeOffset now)
     {
         var (newest, failed) = (LastSuccess(snapshot.BackupJobs)?.Job, LastFailure(snapshot.BackupJobs)?.Job);
@@ -61,9 +65,6 @@ internal static class BackupHistory
             .ToList();
         return jobs.OrderByDescending(row => row.Job.StartedAt).Skip(MaxEnded).Where(row => !kept.Contains(row.Job.Id));
     }
-
-    private static BackupJob? OpenDamage(IReadOnlyList<BackupJobRow> jobs) =>
-        LastDamage(jobs) is { } restore && restore.StartedAt > SoundSince(jobs) ? restore : null;
 
     private static DateTimeOffset SoundSince(IReadOnlyList<BackupJobRow> jobs) =>
         LastSuccess([.. jobs.Where(row => !row.IsStopgap)])?.Job.StartedAt ?? DateTimeOffset.MinValue;

@@ -167,7 +167,9 @@ internal sealed class BackupSteps(
 
     private async Task<BackupPart> SaveAsync(JobRun run, BackupWriter writer, KeyspaceMap map)
     {
-        var earlier = FindContinued(previous?.Manifest.Parts ?? [], map);
+        // The last copy of a deleted keyspace must not depend on a damaged file.
+        var standsAlone = map.AwaitsBackup && BackupHistory.OpenDamage(snapshot.BackupJobs) is not null;
+        var earlier = standsAlone ? null : FindContinued(previous?.Manifest.Parts ?? [], map);
         var digest = await transfer.DigestAsync(run, map);
         if (digest is not null && digest == earlier?.Digest)
             return PartOf(map, isIncremental: true, at, writer.EndPart()) with { Digest = digest };

@@ -26,10 +26,14 @@ internal sealed class KeyspaceFilling(
     private long MergeBytes => Math.Clamp(storage.MemoryBudgetBytes / 4, 16 << 20, 256 << 20);
 
     /// <returns>Whether a version names a lease.</returns>
-    public async Task<bool> RunAsync(JobRun run, KeyspaceMap map, SavedKeyspace saved, RestorePlan plan)
+    public async Task<bool> RunAsync(
+        JobRun run,
+        KeyspaceMap map,
+        SavedKeyspace saved,
+        RestorePlan plan,
+        RestoredSagas sagas
+    )
     {
-        var sagas = SystemKeyspaces.HasSagas(map.Keyspace.Name) ? await ReadDefinitionsAsync(run, plan) : null;
-
         // A chain has all versions since its full backup, which may be far more than the cluster ever held. A keyspace
         // without history has its floor at the backup's own moment.
         var floor = Timestamp.Later(saved.Part.HistoryFrom, plan.At.Add(-map.Keyspace.Retention));
@@ -38,11 +42,17 @@ internal sealed class KeyspaceFilling(
         var blocks = isStrong ? merge.ReadBetween(floor, plan.At) : saved.ReadBlocks();
         var sizes = await MeasureAsync(run, map, saved, blocks);
         await ReserveAsync(run, map, sizes, releases: false);
-        await ForEachAsync(run, merge, sagas?.Rewind(blocks) ?? blocks, block =>
-        {
-            hasLeasedKeys |= isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
-            return transfer.WriteAsync(run, map, block);
-        });
+        await ForEachAsync(
+            run,
+            merge,
+            SystemKeyspaces.HasSagas(map.Keyspace.Name) ? sagas.Rewind(blocks) : blocks,
+            block =>
+            {
+                hasLeasedKeys |=
+                    isStrong && block.Any(row => StoredValue.ReadLease(row.Version.Value.Span) is not null);
+                return transfer.WriteAsync(run, map, block);
+            }
+        );
         if (isStrong)
             await transfer.SealAsync(run, map, floor);
         await ReserveAsync(run, map, sizes, releases: true);
@@ -79,7 +89,7 @@ internal sealed class KeyspaceFilling(
         }
     }
 
-    private async Task<RestoredSagas> ReadDefinitionsAsync(JobRun run, RestorePlan plan)
+    public async Task<RestoredSagas> ReadDefinitionsAsync(JobRun run, RestorePlan plan)
     {
         var sagas = new RestoredSagas(plan.At, context.Clock.Now());
         foreach (var (saved, _) in plan.Keyspaces.Where(pair => pair.Target.Name == SystemKeyspaces.Sagas))

@@ -58,7 +58,7 @@ internal sealed class NodeBackups(
             throw BackupFailures.Invalid(
                 $"since: '{request.Since}' is no earlier backup of this database; take a full backup"
             );
-        if (previous is not null && !await IsOfThisHistoryAsync(previous.Link, snapshot, cancellationToken))
+        if (previous is not null && !await MayContinueAsync(previous, snapshot, cancellationToken))
         {
             BackupLog.NotContinued(logger, previous.Link.Name);
             previous = null;
@@ -103,9 +103,10 @@ internal sealed class NodeBackups(
             var steps = StepsAfter(previous, own.Select(entry => entry.Bytes).DefaultIfEmpty().Max());
             var from = RestorePlan.EarliestMoment(await steps.RunAsync(run, stored.Store, logger));
             if (
-                BackupSchedule.LastSuccess(past) is { } last
+                BackupSchedule.LastScheduled(past) is { } last
                 && BackupSchedule.MomentOf(last) is var saved
                 && saved < from
+                && snapshot.FindKeyspace(SystemKeyspaces.Sagas)?.Keyspace.CreatedAt < saved // not restored since
             )
                 BackupLog.Gap(logger, saved.ToTime(), from.ToTime());
         }
@@ -190,25 +191,27 @@ internal sealed class NodeBackups(
 
     /// <summary>
     /// Whether the catalog has the backup as a success, or one that continues it. After disks were put back from a
-    /// copy, other backups of the same database have writes that it never had.
+    /// copy, other backups of the same database have writes that it never had. Damage ends a chain too.
     /// </summary>
-    private async Task<bool> IsOfThisHistoryAsync(
-        BackupLink backup,
+    private async Task<bool> MayContinueAsync(
+        ContinuedBackup backup,
         CatalogSnapshot snapshot,
         CancellationToken cancellationToken
     )
     {
+        if (backup.Chain[^1].Timestamp.ToTime() < BackupHistory.LastDamage(snapshot.BackupJobs)?.StartedAt)
+            return false;
         var known = snapshot
             .BackupJobs.Where(row => row.Job is { Kind: BackupJobKind.Backup, State: BackupJobState.Done })
             .Select(row => BackupSchedule.LinkOf(row.Job))
             .ToHashSet();
-        if (known.Contains(backup))
+        if (known.Contains(backup.Link))
             return true;
         var listing = await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
         return listing
             .Entries.Where(entry => known.Contains(entry.Link))
             .SelectMany(listing.ChainOf)
-            .Any(entry => entry.Link == backup);
+            .Any(entry => entry.Link == backup.Link);
     }
 
     /// <summary>A backup that an operator has named <c>latest</c> keeps that name.</summary>
@@ -220,7 +223,8 @@ internal sealed class NodeBackups(
         if (request.Keyspace is { } keyspace && snapshot.FindKeyspace(keyspace) is { AwaitsBackup: true })
             throw BackupFailures.Of(
                 ErrorCode.Unavailable,
-                $"deleted keyspace '{keyspace}' waits for its last backup; try again, or name an earlier backup"
+                $"deleted keyspace '{keyspace}' waits for its last backup; try again, "
+                    + "or restore an earlier backup under a new name"
             );
         var listing = await ReadFilesAsync(() => stored.ListAsync(cancellationToken));
         if (listing.Unread is [var why, ..])

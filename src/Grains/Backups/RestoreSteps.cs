@@ -71,7 +71,7 @@ internal sealed class RestoreSteps(
             throw BackupFailures.Invalid(
                 $"the backup was taken at {taken:u}, which is ahead of this cluster's clocks. Only a restore of "
                     + $"everything into a new cluster takes over a lead, of up to {DatabaseTime.MaxLead.TotalHours} "
-                    + "hours; do that, correct the clocks, or restore an earlier moment"
+                    + "hours; do that, correct the clocks, or restore an earlier backup"
             );
     }
 
@@ -79,12 +79,13 @@ internal sealed class RestoreSteps(
     {
         await MakeRoomAsync(run, plan.Replaced);
         await TakeOverLeadAsync(run, plan.Manifest.Timestamp);
+        var sagas = await filling.ReadDefinitionsAsync(run, plan);
         var before = meta.Current!;
         var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
             var map = await CreateAsync(run, target, saved.Part.Starts);
-            if (await filling.RunAsync(run, map, saved, plan))
+            if (await filling.RunAsync(run, map, saved, plan, sagas))
                 withLeasedKeys.Add(target.Name);
             filled.Add(map);
         }

@@ -87,8 +87,9 @@ internal sealed class ScheduledBackups(
         if (listing.Unread is [var why, ..])
             throw new IOException(why);
         IScheduler threads = PoolScheduler.Instance;
+        var continued = BackupSchedule.LastScheduled(before.BackupJobs.Select(row => row.Job))?.Backup;
         var deleted = 0;
-        foreach (var backup in schedule.Expired(listing, before.Catalog.DatabaseId, time.GetUtcNow()))
+        foreach (var backup in schedule.Expired(listing, before.Catalog.DatabaseId, time.GetUtcNow(), continued))
         {
             if ((await catalog.RefreshAsync(stopping)).BackupJobs.Any(row => MayNeedOldChain(row.Job)))
                 break;

@@ -282,6 +282,23 @@ public sealed class DisturbedJobsTests : IAsyncLifetime
         Assert.True((await fresh.Cluster.PutAsync(1, "shop", "k", "later")).Version > ahead);
     }
 
+    [LongFact]
+    public async Task Damage_is_reported_until_a_backup_begins_a_new_chain()
+    {
+        await _nodes.BackUpAsync(new("full"));
+        var path = Path.Combine(_backups.Path, "full.backup");
+        var bytes = await File.ReadAllBytesAsync(path, Cancellation);
+        bytes[400_000] ^= 1;
+        await File.WriteAllBytesAsync(path, bytes, Cancellation);
+        await _nodes.ErrorOfAsync(await _nodes.BeginAsync(new RestoreRequest("full", Keyspace: "shop", As: "bad")));
+        Assert.Matches("full.backup is damaged", _nodes.Backups.GetStatus()!.Damage);
+
+        await _nodes.BackUpAsync(new("next", Since: "full"));
+
+        Assert.Null(_nodes.Backups.GetStatus()!.Damage);
+        await _nodes.RestoreAsync(new("next", Keyspace: "shop", As: "copy"));
+    }
+
     private async Task<Timestamp> DeleteAsync(string keyspace, string key)
     {
         var delete = new KeyWrite(Encoding.UTF8.GetBytes(key), WriteKind.Delete, default, "", default, null);

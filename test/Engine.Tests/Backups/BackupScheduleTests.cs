@@ -105,19 +105,30 @@ public sealed class BackupScheduleTests
     {
         List<BackupEntry> all = [.. Enumerable.Range(0, 5).Select(chain => Entry(Ours, 20 * chain, null))];
         Assert.Empty(Schedule.Expired(new(all), Ours, At(80).ToTime()));
+        Assert.Empty(Schedule.Expired(new(all), Ours, At(9000).ToTime(), continued: all[0].Name));
         Assert.Equal([all[0]], Schedule.Expired(new(all), Ours, At(9000).ToTime()));
         Assert.Equal([all[1]], Schedule.Expired(new([.. all[1..], Entry(Ours, 9000, null)]), Ours, At(9001).ToTime()));
     }
 
     [Fact]
-    public void A_deleted_keyspace_waits_for_three_attempts_or_an_hour_without_any()
+    public void A_deleted_keyspace_waits_for_an_hour_unless_it_stops_the_backups()
     {
-        BackupJob[] failed = [.. Enumerable.Range(1, 3).Select(minute => Job(minute, minute, BackupJobState.Failed))];
-        Assert.True(BackupSchedule.GivesUpDeleted(failed, At(0), At(4).ToTime()));
-        Assert.False(BackupSchedule.GivesUpDeleted(failed, At(1.5), At(60).ToTime()));
-        Assert.True(BackupSchedule.GivesUpDeleted(failed, At(1.5), At(62).ToTime()));
-        Assert.False(BackupSchedule.GivesUpDeleted([Job(0, 90, BackupJobState.Done)], At(1), At(90).ToTime()));
-        Assert.False(BackupSchedule.GivesUpDeleted([Job(2, 0, BackupJobState.Running)], At(1), At(90).ToTime()));
+        Assert.True(GivesUp(BackupJobState.Failed, unreadable: 3, waited: 4));
+        Assert.False(GivesUp(BackupJobState.Failed, unreadable: 2, waited: 60));
+        Assert.True(GivesUp(BackupJobState.Failed, unreadable: 0, waited: 61));
+        Assert.False(GivesUp(BackupJobState.Done, unreadable: 0, waited: 61));
+        Assert.False(GivesUp(BackupJobState.Running, unreadable: 0, waited: 61));
+
+        static bool GivesUp(BackupJobState last, int unreadable, double waited) =>
+            BackupSchedule.GivesUpDeleted([Job(0, 90, last)], unreadable, Minutes(waited), At(90).ToTime());
+    }
+
+    [Fact]
+    public void A_span_ends_where_a_keyspace_has_vanished_unsaved()
+    {
+        var (before, after) = (Entry(Ours, 5, null) with { Keyspaces = ["k", "orders"] }, Entry(Ours, 10, null));
+        Assert.Equal(2, new BackupListing([before, after]).Spans().Count());
+        Assert.Single(new BackupListing([before with { Deleted = ["orders"] }, after]).Spans());
     }
 
     [Fact]
@@ -129,18 +140,18 @@ public sealed class BackupScheduleTests
             Entry(Ours, 10, null),
             Entry(Fresh, 21, null) with
             {
-                HasKeys = false,
                 KeyspacesCreatedAt = [At(20)],
             },
         ];
         Assert.Same(all[1], Latest(Fresh, new("latest")));
-        Assert.Same(all[1], Latest(Fresh, new("latest", Keyspace: "k")));
+        Assert.Throws<GrainDbException>(() => Latest(Fresh, new("latest", Keyspace: "k")));
 
         // An abandoned attempt, the restore of an earlier moment, and a restore of all that was saved.
         all.Add(Entry(Fresh, 25, null) with { KeyspacesCreatedAt = [At(22)] });
         Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest")));
         Assert.Same(all[1], Latest(Guid.Empty, new("latest") { Database = all[0].DatabaseName }));
         all[3] = all[3] with { RestoredFrom = [new(Ours, At(7))] };
+        Assert.Same(all[3], Latest(Fresh, new("latest", Keyspace: "k")));
         Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest")));
         all[3] = all[3] with { RestoredFrom = [new(Ours, At(10))] };
         Assert.Same(all[3], Latest(Guid.Empty, new("latest")));
@@ -148,7 +159,7 @@ public sealed class BackupScheduleTests
         Assert.Same(all[1], Latest(Fresh, new("latest", At(6), "k")));
 
         all.Add(Entry(Theirs, 26, null));
-        Assert.Same(all[3], Latest(Fresh, new("latest", Keyspace: "k")));
+        Assert.Throws<GrainDbException>(() => Latest(Fresh, new("latest", Keyspace: "k")));
         Assert.Equal(
             ErrorCode.BackupConflict,
             Assert.Throws<GrainDbException>(() => Latest(Guid.Empty, new("latest"))).Failure.Code
@@ -262,7 +273,6 @@ public sealed class BackupScheduleTests
     private static BackupEntry Entry(Guid database, double minute, BackupEntry? since, string? name = null) =>
         new(new(name ?? BackupSchedule.NameAt(At(minute)), Guid.NewGuid()), database, At(minute), since?.Link)
         {
-            HasKeys = true,
             Keyspaces = ["k"],
             KeyspacesCreatedAt = [Timestamp.Zero],
         };

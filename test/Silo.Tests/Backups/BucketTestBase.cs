@@ -29,7 +29,7 @@ public abstract class BucketTestBase : MemoryTestBase
 
     private protected async Task<S3Server> StartStoreAsync(params (string Key, string Value)[] settings)
     {
-        var store = await S3Server.StartAsync();
+        var store = await S3Server.StartAsync(seed: 1);
         Variables = new(store.Variables) { ["GrainDb__Backups"] = Place };
         foreach (var (key, value) in settings)
             Variables[$"GrainDb__{key}"] = value;

@@ -130,8 +130,12 @@ public sealed class DisasterTests : BucketTestBase
         (store.Relay.OneIn, store.Relay.BetweenHalves) = (15, ServeAsync);
         await SaveAsync("full", since: null);
         var outage = new Lazy<Stopwatch>(Stopwatch.StartNew);
+        var servedInOutage = 0;
         store.Relay.Refuses = _ =>
-            store.Relay.Downloaded > 15 << 20 && outage.Value.Elapsed.TotalSeconds < 10 ? S3Relay.SlowDown : null;
+            store.Relay.Downloaded > 15 << 20
+            && (outage.Value.Elapsed.TotalSeconds < 10 || Volatile.Read(ref servedInOutage) < 20)
+                ? S3Relay.SlowDown
+                : null;
 
         var restore = RunAsync(0, "restore", "full", "-k", "default", "--as", "copy");
         var times = new List<double>();
@@ -140,6 +144,8 @@ public sealed class DisasterTests : BucketTestBase
             var watch = Stopwatch.StartNew();
             await ServeAsync();
             times.Add(watch.Elapsed.TotalMilliseconds);
+            if (outage.IsValueCreated)
+                Interlocked.Increment(ref servedInOutage);
             return restore.IsCompleted;
         });
         await restore;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Xunit;
@@ -17,7 +18,7 @@ public sealed class LargeChainTests : BucketTestBase
         Variables["GrainDb__Backups"] = directory.Path;
         await StartAsync("one node", Variables);
         await SendAsync("PUT", "/v1/keyspaces/log", "{}");
-        var needed = 0L;
+        var (needed, sinceHalf) = (0L, new Stopwatch());
         for (var backup = 0; backup < Backups; backup++)
         {
             // The keys of all files interleave, and are nearly all of their bytes.
@@ -34,8 +35,15 @@ public sealed class LargeChainTests : BucketTestBase
                 });
             foreach (var batch in writes.Chunk(KeysOfBatch))
                 await SendAsync("POST", "/v1/transact", JsonSerializer.Serialize(new { writes = batch }));
+            if (backup == Backups / 2)
+                sinceHalf.Start();
             if (backup == Backups - 1)
+            {
+                // At least half of the keys are older than the retention, so each may hide earlier versions.
+                await UntilAsync(() => Task.FromResult(sinceHalf.Elapsed.TotalMinutes > 1));
                 await SendAsync("PATCH", "/v1/keyspaces/log", """{"retention":"1m"}""");
+            }
+
             needed += await SaveAsync($"b{backup}", backup == 0 ? null : $"b{backup - 1}");
         }
 

@@ -15,7 +15,7 @@ public sealed class S3StoreTests
     [InlineData(false)]
     public async Task An_upload_rewinds_over_parts_takes_no_name_twice_and_leaves_others_alone(bool knowsConditions)
     {
-        await using var server = await S3Server.StartAsync();
+        await using var server = await S3Server.StartAsync(Effort.FirstSeed);
         (server.Relay.OneIn, server.Relay.Refuses) = (15, knowsConditions ? null : S3Relay.Conditions);
         using var store = Open(server.Relay.Endpoint);
         var (kept, dropped) = (new byte[9 << 20], new byte[25 << 20]);
@@ -60,7 +60,7 @@ public sealed class S3StoreTests
     [LongFact]
     public async Task A_list_has_all_pages_and_only_the_backups_of_its_prefix()
     {
-        await using var server = await S3Server.StartAsync();
+        await using var server = await S3Server.StartAsync(Effort.FirstSeed);
         using var store = Open(server.Relay.Endpoint);
         var names = Enumerable.Range(1000, 1010).Select(number => $"b{number}").ToList();
         string[] others = ["shop/notes.txt", "shop/inner/a.backup", "shop2/a.backup", "a.backup"];
@@ -77,7 +77,7 @@ public sealed class S3StoreTests
     [LongFact]
     public async Task A_wrong_address_key_or_bucket_is_named_without_a_secret()
     {
-        await using var server = await S3Server.StartAsync();
+        await using var server = await S3Server.StartAsync(Effort.FirstSeed);
         var unused = $"http://127.0.0.1:{TestPorts.Take()}";
         AssertNamed($"s3://bucket/shop at {unused}: .* connection failed", Open(unused));
         AssertNamed("SSL_CERT_FILE", Open(server.Relay.TlsEndpoint));
@@ -97,7 +97,7 @@ public sealed class S3StoreTests
     [LongFact]
     public async Task A_bucket_can_be_in_the_host_name_and_an_empty_answer_proves_no_upload()
     {
-        await using var server = await S3Server.StartAsync();
+        await using var server = await S3Server.StartAsync(Effort.FirstSeed);
         server.Relay.Refuses = S3Relay.BucketsInPaths;
         using var inPath = Open(server.Relay.Endpoint);
         Assert.Contains(

@@ -114,7 +114,9 @@ public sealed class ScheduledBackupTests : BucketTestBase
         await UntilAsync(async () => !(await NamesAsync()).Contains(first));
 
         Assert.Superset(new HashSet<string> { foreign, "auto-mine" }, await NamesAsync());
-        await RunAsync(0, "restore", "latest", "-k", "default", "--as", "copy");
+        var own = (string)(await JsonAsync("/v1/admin/backups"))["backups"]![0]!["database"]!;
+        Assert.Matches(own, await RunAsync(3, "restore", "latest", "-k", "default", "--as", "copy"));
+        await RunAsync(0, "restore", "latest", "-k", "default", "--as", "copy", "--database", own);
         await GetAsync("/v1/kv/copy/mark");
 
         async Task<HashSet<string>> NamesAsync() =>

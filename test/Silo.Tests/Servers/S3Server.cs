@@ -6,14 +6,14 @@ using Xunit;
 namespace GrainDb.Silo.Tests.Servers;
 
 /// <summary>SeaweedFS with one bucket and one key, behind a relay. <c>.ci/long backups</c> installs it.</summary>
-internal sealed class S3Server : ServerProcess
+internal sealed class S3Server(int seed) : ServerProcess
 {
     public const string Bucket = "bucket";
     public const string KeyId = "TESTKEYID";
 
     private const string Variable = "GRAINDB_TESTS_WEED";
 
-    public S3Relay Relay => field ??= new(Direct, Effort.FirstSeed);
+    public S3Relay Relay => field ??= new(Direct, seed);
 
     public string Endpoint => Relay.TlsEndpoint;
 
@@ -34,12 +34,12 @@ internal sealed class S3Server : ServerProcess
 
     protected override int EndSignal => 9;
 
-    public static async Task<S3Server> StartAsync()
+    public static async Task<S3Server> StartAsync(int seed)
     {
         var program = Environment.GetEnvironmentVariable(Variable);
         Assert.SkipWhen(program is null, $"needs the program weed of SeaweedFS in {Variable}");
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
-        var server = new S3Server();
+        var server = new S3Server(seed);
         try
         {
             await server.StartAsync(server.ConnectAsync, program, server.Prepare());

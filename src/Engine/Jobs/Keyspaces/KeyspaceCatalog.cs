@@ -31,8 +31,7 @@ internal sealed class KeyspaceCatalog(
     private static readonly TimeSpan CompletionTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>
-    /// How long a deletion waits for the keyspace's last backup, so that its name is usually free at the answer. Nodes
-    /// refresh their views each second, so after this time they hide it anyway.
+    /// How long a deletion waits for the keyspace's last backup, so that its name is usually free at the answer.
     /// </summary>
     private static readonly TimeSpan BackupWait = TimeSpan.FromSeconds(4);
 
@@ -271,7 +270,6 @@ internal sealed class KeyspaceCatalog(
     {
         var repeated = await FindRepeatedAsync(idempotency, cancellationToken);
         var budget = new TimeBudget(time, timeout);
-        TimeBudget? backup = null;
         while (true)
         {
             KeyspaceMap? asked = null;
@@ -308,9 +306,11 @@ internal sealed class KeyspaceCatalog(
                 }
 
                 deleted = existing;
-                if (existing.AwaitsBackup && (backup ??= new(time, BackupWait)).Left > TimeSpan.Zero)
-                    await Task.Delay(PauseAfterFailure, time, cancellationToken);
-                else if (existing.AwaitsBackup || await job.AdvanceAsync(snapshot, existing, cancellationToken))
+                if (
+                    existing.AwaitsBackup
+                        ? await AwaitBackupAsync(budget, cancellationToken)
+                        : await job.AdvanceAsync(snapshot, existing, cancellationToken)
+                )
                     return new KeyspaceChange(deleted.Keyspace, Created: false, IsRepeated: repeated is not null);
             }
             catch (Exception exception) when (deleted is not null || IsUnknown(exception))
@@ -322,16 +322,23 @@ internal sealed class KeyspaceCatalog(
     }
 
     /// <summary>An eventual keyspace has no moments that a backup could keep.</summary>
-    private MetaChange Hide(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace)
+    private MetaChange Hide(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace) =>
+        keyspace.Family == KeyspaceFamily.Strong
+        && snapshot.HasBackupSchedule
+        && snapshot.AllNodesKnow(NodeRow.FormatOf050)
+            ? MetaChange.Put(keyspace, KeyspaceState.Deleting, deletedAt: clock.Now())
+            : MetaChange.Put(keyspace, KeyspaceState.Deleting);
+
+    /// <summary>
+    /// Returns whether the request may succeed although the ranges still serve. No live node must route to them then.
+    /// </summary>
+    private async Task<bool> AwaitBackupAsync(TimeBudget budget, CancellationToken cancellationToken)
     {
-        var row = new KeyspaceRow(keyspace, KeyspaceState.Deleting);
-        if (
-            keyspace.Family == KeyspaceFamily.Strong
-            && snapshot.HasBackupSchedule
-            && snapshot.AllNodesKnow(NodeRow.FormatOf050)
-        )
-            row = row with { DeletedAt = clock.Now() };
-        return MetaChange.Put(MetaRows.KeyspaceKey(keyspace.Name), row);
+        if (budget.Elapsed < BackupWait && await budget.TryPauseAsync(PauseAfterFailure, cancellationToken))
+            return false;
+        await Task.WhenAll(nodes.Health.Up.Select(nodes.RefreshViewAsync))
+            .WaitAsync(BackupWait, time, cancellationToken);
+        return true;
     }
 
     private async Task<GrainDbException> BeingDeletedAsync(
