@@ -17,7 +17,7 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
     /// <summary>The SDK's own time limit ends with the headers of an answer.</summary>
     public static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a call is repeated after its first failure: as long as a job waits for a range.</summary>
+    /// <summary>How long a call is repeated, at least once: as long as a job waits for a range.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     /// <summary>The same for a call that a job can do without, and for an address that has never answered.</summary>
@@ -45,7 +45,7 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
         bool isBrief = false
     )
     {
-        var failingSince = 0L;
+        var began = TimeProvider.System.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             using var limit = new CancellationTokenSource(timeout);
@@ -64,14 +64,12 @@ internal sealed class S3Calls(BucketAddress address, AWSCredentials? credentials
             {
                 if (exception is AmazonServiceException { StatusCode: >= HttpStatusCode.OK })
                     _hasAnswered = true;
-                if (attempt == 1)
-                    failingSince = TimeProvider.System.GetTimestamp();
                 var isThrottled =
                     exception
                     is AmazonServiceException { ErrorCode: "SlowDown" }
                         or AmazonServiceException { StatusCode: HttpStatusCode.TooManyRequests };
                 var patience = (isBrief && !isThrottled) || !_hasAnswered ? BriefPatience : Patience;
-                if (!MayPass(exception) || TimeProvider.System.GetElapsedTime(failingSince) >= patience)
+                if (!MayPass(exception) || (attempt > 1 && TimeProvider.System.GetElapsedTime(began) >= patience))
                     throw Translate(exception, $"{address}: cannot {action}: {Explain(exception, timeout)}");
             }
 
