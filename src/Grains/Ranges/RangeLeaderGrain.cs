@@ -73,19 +73,16 @@ internal sealed class RangeLeaderGrain(
             );
     }
 
-    public Task<RangeDescriptor> SplitAsync(byte[]? key) =>
-        Activation!.KeepDuringAsync(async () =>
-            await splits.SplitAsync(await RequireLeaderAsync(), key, CancellationToken.None)
-        );
+    public async Task<RangeDescriptor> SplitAsync(byte[]? key)
+    {
+        var leader = await RequireLeaderAsync();
+        return await Activation!.RunLongAsync(() => splits.SplitAsync(leader, key, CancellationToken.None));
+    }
 
-    public Task<Lsn> CheckpointAsync() => Activation!.KeepDuringAsync(WriteCheckpointAsync);
-
-    public Task<Timestamp> CollectGarbageAsync() => Activation!.KeepDuringAsync(EraseGarbageAsync);
-
-    private async Task<Lsn> WriteCheckpointAsync()
+    public async Task<Lsn> CheckpointAsync()
     {
         await RequireLeaderAsync();
-        return (host.FindSlot(Range)?.Checkpoints is { } checkpoints ? await checkpoints.NowAsync() : null)
+        return (host.FindSlot(Range)?.Checkpoints is { } checkpoints ? await Activation!.RunLongAsync(checkpoints.NowAsync) : null)
             ?? throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,
@@ -94,9 +91,10 @@ internal sealed class RangeLeaderGrain(
             );
     }
 
-    private async Task<Timestamp> EraseGarbageAsync() =>
-        await garbage.EraseAsync(
-            await RequireLeaderAsync(),
-            host.FindSlot(Range)?.Checkpoints ?? throw new GrainDbException(NoLeaderFailure())
-        );
+    public async Task<Timestamp> CollectGarbageAsync()
+    {
+        var leader = await RequireLeaderAsync();
+        var checkpoints = host.FindSlot(Range)?.Checkpoints ?? throw new GrainDbException(NoLeaderFailure());
+        return await Activation!.RunLongAsync(() => garbage.EraseAsync(leader, checkpoints));
+    }
 }

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Maintenance;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Grains.Ranges;
@@ -18,6 +19,7 @@ internal sealed class RoleActivation(IGrainContext context, RangeRole role, Rang
         "its role has ended"
     );
 
+    private readonly TaskCompletionSource _deactivating = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _idleLooks;
     private int _longCalls;
     private Task _ending = Task.CompletedTask;
@@ -32,9 +34,21 @@ internal sealed class RoleActivation(IGrainContext context, RangeRole role, Rang
     }
 
     /// <summary>
-    /// Keeps the grain while a long call runs. Orleans would hold all new calls back until its end, and it may be
-    /// waiting for one of them.
+    /// Runs a long call. A deactivation would hold all new calls back until its end, and it may be waiting for one of
+    /// them. So the node keeps the grain meanwhile. If Orleans deactivates it, the work goes on without its caller.
     /// </summary>
+    public async Task<T> RunLongAsync<T>(Func<Task<T>> work)
+    {
+        var running = KeepDuringAsync(() => Task.Run(work));
+        if (await Task.WhenAny(running, _deactivating.Task) == running)
+            return await running;
+        running.Ignore();
+        throw new GrainDbException(
+            Failure.Unknown(ErrorCode.OutcomeUnknown, $"the leader of range {range} was deactivated; the work may go on")
+        );
+    }
+
+    /// <summary>Keeps the grain during a call, though it has no role.</summary>
     public async Task<T> KeepDuringAsync<T>(Func<Task<T>> call)
     {
         _longCalls++;
@@ -50,11 +64,17 @@ internal sealed class RoleActivation(IGrainContext context, RangeRole role, Rang
     }
 
     /// <summary>
-    /// Orleans now holds new calls back, and waits for the running ones. That of a change feed waits for seconds,
-    /// unless the leadership ends.
+    /// For a leader: Orleans now holds new calls back, and waits for the running ones. That of a change feed waits for
+    /// seconds, unless the leadership ends.
     /// </summary>
-    public void OnDeactivating(DeactivationReason reason) => _ending = EndRoleAsync(reason, CancellationToken.None);
+    public void OnDeactivating(DeactivationReason reason)
+    {
+        _ending = EndRoleAsync(reason, CancellationToken.None);
+        if (reason.ReasonCode != DeactivationReasonCode.ShuttingDown)
+            _deactivating.TrySetResult();
+    }
 
+    /// <summary>A leader's role ends a second time here, because a running campaign may have won meanwhile.</summary>
     public async Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
     {
         await _ending;
