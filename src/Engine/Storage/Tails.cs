@@ -92,7 +92,11 @@ internal sealed class Tails(
     {
         if (!files.FileExists(PathOf(range)))
             return;
-        files.Rename(PathOf(range), $"{PathOf(range)}.aside-{replica:N}");
+        var first = $"{PathOf(range)}.aside-{replica:N}";
+        var aside = first;
+        for (var number = 2; files.FileExists(aside); number++)
+            aside = $"{first}-{number}";
+        files.Rename(PathOf(range), aside);
         files.SyncDirectory(node);
     }
 

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
@@ -185,6 +186,20 @@ public sealed class ParkedTailTests : IDisposable
         Assert.False(Votes(storage, 0));
         Assert.Single(Open(storage, 0).ReadAll());
         Assert.True(_rig.Disk.FileExists($"{Parked}.aside-{_rig[0].Replica:N}"));
+    }
+
+    [Fact]
+    public void A_tail_that_is_set_aside_replaces_no_earlier_one()
+    {
+        var tails = new Tails(_rig.Disk, Node, manifest: null!, new(), NullLogger.Instance);
+
+        foreach (var content in new byte[] { 1, 2, 3 })
+        {
+            DurableFile.Replace(_rig.Disk, Parked, [content]);
+            tails.SetAside(RangeOf(0), _rig[0].Replica);
+        }
+
+        Assert.Equal(3, _rig.Disk.ListFiles(Node).Count(name => name.Contains(".aside-", StringComparison.Ordinal)));
     }
 
     [Fact]
