@@ -8,7 +8,7 @@ using GrainDb.Engine.Wiring;
 using GrainDb.Grains.Eventual;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
-using GrainDb.Grains.Replicas;
+using GrainDb.Grains.Ranges;
 using GrainDb.Grains.Transactions;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using GrainDb.Grains.Links;
+using GrainDb.Grains.Placement.Links;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Wire;
 

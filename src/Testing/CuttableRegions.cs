@@ -1,4 +1,4 @@
-using GrainDb.Grains.Links;
+using GrainDb.Grains.Placement.Links;
 
 namespace GrainDb.Testing;
 

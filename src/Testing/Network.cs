@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using GrainDb.Grains.Links;
+using GrainDb.Grains.Placement.Links;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;

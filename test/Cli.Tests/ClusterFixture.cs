@@ -1,5 +1,4 @@
 using System.Text;
-using GrainDb.Cli.Tests;
 using GrainDb.Client;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]

@@ -1,5 +1,4 @@
 using System.Text;
-using GrainDb.Client.Tests;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]
 

@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using GrainDb.Paths.Tests;
 using GrainDb.Server;
 using GrainDb.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Queries;
 using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Queries;
 

@@ -1,11 +1,9 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
-using GrainDb.Engine.Joining;
-using GrainDb.Engine.Mail;
 using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 
 namespace GrainDb.Engine.Wiring;

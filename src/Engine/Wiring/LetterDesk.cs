@@ -1,5 +1,5 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Mail;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

@@ -1,8 +1,7 @@
-using GrainDb.Engine.Drivers;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Jobs.Splits;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Maintenance;
 
 namespace GrainDb.Engine.Wiring;
 

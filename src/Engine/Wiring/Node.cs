@@ -1,10 +1,8 @@
-using GrainDb.Engine.Drivers;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Leasing;
-using GrainDb.Engine.Loops;
-using GrainDb.Engine.Mail;
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Replicas;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 
 namespace GrainDb.Engine.Wiring;

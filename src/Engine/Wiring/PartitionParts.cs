@@ -1,8 +1,6 @@
-using GrainDb.Engine.Drivers;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Loops;
-using GrainDb.Engine.Mail;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 

@@ -1,7 +1,5 @@
-using GrainDb.Engine.Drivers;
-using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Keyspaces;
-using GrainDb.Engine.Loops;
 using GrainDb.Engine.Queries;
 
 namespace GrainDb.Engine.Wiring;

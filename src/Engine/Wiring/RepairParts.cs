@@ -1,11 +1,10 @@
-using GrainDb.Engine.Drivers;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Jobs.Sweeps;
-using GrainDb.Engine.Leasing;
-using GrainDb.Engine.LostWrites;
+using GrainDb.Engine.Leases;
+using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Outcomes;
 
 namespace GrainDb.Engine.Wiring;
 

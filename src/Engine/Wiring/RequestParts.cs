@@ -1,12 +1,11 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Keys;
 using GrainDb.Engine.Leases;
-using GrainDb.Engine.Leasing;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Participants;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Access;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Replicas;
 using GrainDb.Grains.Placement;
 using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Errors;

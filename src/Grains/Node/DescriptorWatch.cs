@@ -1,4 +1,4 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;

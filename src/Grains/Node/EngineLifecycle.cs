@@ -1,6 +1,6 @@
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using EngineNode = GrainDb.Engine.Wiring.Node;
 

@@ -4,7 +4,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keyspaces;
 
-namespace GrainDb.Grains.Meta;
+namespace GrainDb.Grains.Node;
 
 /// <summary>The keyspaces out of this node's view of the catalog.</summary>
 internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache meta, NodeOptions node, ILeaderHost host)

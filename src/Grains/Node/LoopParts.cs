@@ -1,6 +1,4 @@
-using GrainDb.Engine.Drivers;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Loops;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Grains.Node;

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 
 namespace GrainDb.Grains.Node;
 

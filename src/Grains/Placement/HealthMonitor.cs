@@ -1,5 +1,5 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

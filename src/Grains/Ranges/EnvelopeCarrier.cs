@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine.Mail;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Grains.Replicas;
+namespace GrainDb.Grains.Ranges;
 
 /// <summary>Sends each envelope as one one-way grain call.</summary>
 internal sealed class EnvelopeCarrier(IGrainFactory grains, LiveNodes live, ReplicationOptions options)

@@ -13,7 +13,7 @@ using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Replicas;
+namespace GrainDb.Grains.Ranges;
 
 /// <summary>Carries the engine's calls to other nodes out on Orleans.</summary>
 internal sealed class OrleansNodes(NodeOptions own, LiveNodes live, HealthMonitor health, IGrainFactory grains) : INodes

@@ -1,10 +1,9 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Splits;
 using GrainDb.Engine.Maintenance;
+using GrainDb.Engine.Replicas;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;
-using GrainDb.Grains.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;

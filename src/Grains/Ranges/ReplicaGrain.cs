@@ -1,5 +1,5 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Keys;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement;
@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Grains.Replicas;
+namespace GrainDb.Grains.Ranges;
 
 /// <summary>
 /// Sends messages between replicas as grain calls. A call that fails counts as unanswered: epochs make that safe.

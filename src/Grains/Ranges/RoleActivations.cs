@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Maintenance;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Placement;

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Sagas;
 using Microsoft.Extensions.Logging;
 

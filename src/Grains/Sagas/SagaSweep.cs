@@ -1,8 +1,8 @@
 using System.Text.Json;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;

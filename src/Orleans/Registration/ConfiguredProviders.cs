@@ -1,5 +1,4 @@
 using GrainDb.Client;
-using GrainDb.Providers.Registration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

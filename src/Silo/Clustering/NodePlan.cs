@@ -1,7 +1,7 @@
 using System.Net;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Links;
 using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement.Links;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Configuration;
 

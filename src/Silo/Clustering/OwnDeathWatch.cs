@@ -1,4 +1,4 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Interfaces.Nodes;
 
 namespace GrainDb.Silo.Clustering;

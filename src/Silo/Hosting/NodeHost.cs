@@ -1,8 +1,8 @@
 using GrainDb.Backups.S3;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
-using GrainDb.Grains.Links;
 using GrainDb.Grains.Node;
+using GrainDb.Grains.Placement.Links;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Telemetry;

@@ -3,7 +3,7 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
 using GrainDb.Cluster.Tests.Transactions;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;

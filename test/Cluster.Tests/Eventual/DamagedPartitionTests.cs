@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;

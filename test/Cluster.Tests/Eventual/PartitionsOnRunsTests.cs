@@ -2,7 +2,7 @@ using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Cluster.Tests.Sagas;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Backups;

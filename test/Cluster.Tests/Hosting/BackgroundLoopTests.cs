@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.Logging;
 

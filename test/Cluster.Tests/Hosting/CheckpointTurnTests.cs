@@ -1,4 +1,4 @@
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Interfaces.Replicas;

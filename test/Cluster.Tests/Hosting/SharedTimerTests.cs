@@ -1,4 +1,4 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using Microsoft.Extensions.Time.Testing;
 
 namespace GrainDb.Cluster.Tests.Hosting;

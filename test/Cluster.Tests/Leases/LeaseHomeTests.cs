@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Leases;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Tests.Planning;
 using GrainDb.Interfaces.Keyspaces;

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 
 namespace GrainDb.Cluster.Tests.Leases;

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Orders;
+using GrainDb.Grains.Sagas.Orders;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
 

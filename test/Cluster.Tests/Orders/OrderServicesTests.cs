@@ -1,7 +1,7 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Orders;
 using GrainDb.Interfaces.Orders;
 using Microsoft.Extensions.Logging.Abstractions;
 

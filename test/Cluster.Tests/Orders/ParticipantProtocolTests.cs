@@ -1,7 +1,7 @@
 using System.Text.Json;
 using CsCheck;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Orders;
+using GrainDb.Grains.Sagas.Orders;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Cluster.Tests.Orders;

@@ -3,8 +3,8 @@ using System.Text.Json;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Orders;
 using GrainDb.Grains.Sagas;
+using GrainDb.Grains.Sagas.Orders;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Sagas;
 

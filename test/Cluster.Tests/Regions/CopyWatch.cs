@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Failover;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
-using GrainDb.Grains.Links;
+using GrainDb.Grains.Placement.Links;
 
 namespace GrainDb.Cluster.Tests.Regions;
 

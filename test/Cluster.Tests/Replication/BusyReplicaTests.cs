@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;

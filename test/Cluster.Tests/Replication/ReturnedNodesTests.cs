@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Drivers;
+using GrainDb.Engine.Maintenance;
 using GrainDb.Grains.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,5 +1,5 @@
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
 using GrainDb.Grains.Hosting;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,6 @@
 using GrainDb.Cluster.Tests.Faults;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;

@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Tests.Life;
+using GrainDb.Engine.Tests.Memory;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Transactions;

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Eventual;

@@ -1,6 +1,6 @@
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Mail;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;

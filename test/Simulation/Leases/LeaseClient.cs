@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Leasing;
+using GrainDb.Engine.Leases;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

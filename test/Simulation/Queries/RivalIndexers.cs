@@ -1,4 +1,4 @@
-using GrainDb.Engine.Indexes;
+using GrainDb.Engine.Queries;
 using GrainDb.Engine.Time;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Loops;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>Log messages of background loops, with event ids 1090–1099.</summary>
 internal static partial class BackgroundLoopLog

@@ -3,7 +3,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Loops;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>
 /// Background work of a node, in rounds, from the start of a stage until the node stops. No exception ends it: the

@@ -1,10 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Loops;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Drivers;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>Ticks the <see cref="JobScheduler"/> of one job while the node runs.</summary>
 internal sealed class JobDriver(

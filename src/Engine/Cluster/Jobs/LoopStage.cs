@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Loops;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>When a loop begins in a node's start. Loops stop in the opposite order.</summary>
 internal enum LoopStage

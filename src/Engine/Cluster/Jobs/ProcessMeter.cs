@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace GrainDb.Engine.Loops;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>The meter for metrics that all nodes of a process share.</summary>
 internal static class ProcessMeter

@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Loops;
+namespace GrainDb.Engine.Jobs;
 
 /// <summary>
 /// A periodic timer whose ticks fall on multiples of its period, for all timers of the process. So the loops of all its

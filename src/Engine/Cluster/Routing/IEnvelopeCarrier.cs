@@ -1,6 +1,6 @@
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>
 /// How a host takes envelopes to other nodes. One may be late or lost, and nobody is told. None is repeated.

@@ -1,6 +1,6 @@
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>What a <see cref="Mailbox"/> needs of its node.</summary>
 internal interface ILetterDesk

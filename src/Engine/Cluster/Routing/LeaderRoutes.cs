@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Mail;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>About how many bytes of keys and values a letter has.</summary>
 internal static class LetterSizes

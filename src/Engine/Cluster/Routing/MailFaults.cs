@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>Deliberate errors of envelopes. See <c>DeliberateError</c>.</summary>
 internal static class MailFaults

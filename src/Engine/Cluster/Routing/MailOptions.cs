@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>The bounds of envelopes. Safety depends on none of them.</summary>
 internal sealed record MailOptions

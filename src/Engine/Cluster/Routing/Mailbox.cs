@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>What the mail with all nodes shares.</summary>
 internal sealed record MailContext(

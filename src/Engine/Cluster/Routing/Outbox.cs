@@ -1,7 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>Collects the letters for one node, and sends those that wait in one envelope. Thread-safe.</summary>
 internal sealed class Outbox

@@ -2,7 +2,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>Sends a range's appends through the <see cref="Mailbox"/>, and all other messages as calls.</summary>
 internal sealed class PostedReplicas(RangeId range, IReplicaTransport calls, Mailbox mail) : IReplicaTransport

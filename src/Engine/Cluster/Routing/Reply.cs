@@ -1,6 +1,6 @@
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>The way back to the sender of a letter.</summary>
 internal readonly struct Reply(Outbox outbox, long ticket, ILetterDesk desk)

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Nodes;
 
-namespace GrainDb.Engine.Mail;
+namespace GrainDb.Engine.Routing;
 
 /// <summary>
 /// The letters to one node that wait for their answers. One tick ends those that are overdue, and none runs while no

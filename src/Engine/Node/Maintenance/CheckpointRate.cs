@@ -1,5 +1,5 @@
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 
 namespace GrainDb.Engine.Maintenance;

@@ -1,7 +1,7 @@
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;

@@ -1,12 +1,11 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Drivers;
+namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
 /// Fences this node after a forced failover or a recovery: it stops its replicas of the replaced ranges, and drops the

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;

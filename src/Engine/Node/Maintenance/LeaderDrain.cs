@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;

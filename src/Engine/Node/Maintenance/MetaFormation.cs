@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Joining;
+namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
 /// Forms the first configuration of the catalog. This happens once in the life of a database, and only the bootstrap

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Errors;
@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Ring;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Joining;
+namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
 /// Makes this node a member of the database, in a round that it can repeat at any point: (1) Fetch the view. If there

@@ -1,8 +1,8 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Loops;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

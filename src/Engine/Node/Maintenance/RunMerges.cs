@@ -1,5 +1,5 @@
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

@@ -1,11 +1,11 @@
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Splits;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Drivers;
+namespace GrainDb.Engine.Maintenance;
 
 /// <summary>
 /// Starts <see cref="SplitFilling"/> as soon as a replica has applied a split. Requests wait for it, so no tick may.

@@ -1,10 +1,9 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Replicas;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Drivers;
+namespace GrainDb.Engine.Maintenance;
 
 /// <summary>Ticks the <see cref="Supervision"/> while the node runs.</summary>
 internal sealed class SupervisorDriver(

@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Limits the calls that are under way to one node. Appends that come meanwhile go together in the next. Thread-safe.

@@ -2,7 +2,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>A leader's append that waits for a turn of this node.</summary>
 internal sealed class ArrivedAppend(ReplicaAcceptor acceptor, AppendRequest request, FollowerWork work)

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// <c>catalog.json</c>: the rows of the catalog as this node last saw them. A node that starts in a region which is

@@ -2,7 +2,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Serializes the checkpoints of one open replica. Due checkpoints are written at a limited rate. A caller who needs a

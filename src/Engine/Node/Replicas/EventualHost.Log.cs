@@ -1,7 +1,7 @@
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>Log messages of eventual replicas: event ids 2100–2199.</summary>
 internal static partial class EventualHostLog

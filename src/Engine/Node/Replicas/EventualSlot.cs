@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>The place of an eventual replica.</summary>
 internal sealed class EventualSlot(RangeId range, string node, TimeProvider time, ReplicaLife life)

@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// This node's replicas of one family. Each one's <see cref="ReplicaLife"/> decides what is done with it; here that is

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in

@@ -3,7 +3,7 @@ using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Calls this node's replicas for their leaders, and applies what is committed after the answers have left.

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Sends the heartbeats of this node's leaders to the replicas of one other node. A few calls are under way at a time;

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>What the node does with its replicas, whichever family they belong to.</summary>
 internal interface IFamilyHost

@@ -4,7 +4,7 @@ using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Answers the calls to this node's leader of one range. Calls that find a campaign or a handover under way wait for

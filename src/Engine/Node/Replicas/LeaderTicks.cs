@@ -1,8 +1,8 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Replication;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Tells all leaders of the node several times per heartbeat that time passes: they send heartbeats, try again, and end

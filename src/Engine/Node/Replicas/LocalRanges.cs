@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>The leaders on this node. Callers on the node reach them without a grain call.</summary>
 internal sealed class LocalRanges

@@ -3,7 +3,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>All replicas of this node. The one place that picks a host by the family of the replica.</summary>
 internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, EventualHost eventual, IScheduler scheduler)

@@ -2,7 +2,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>Log messages of voting replicas: event ids 1300–1399.</summary>
 internal static partial class ReplicaHostLog

@@ -6,7 +6,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>Serves reads from this node's replicas, which need not lead.</summary>
 internal sealed class ReplicaReads(INodes nodes, ReplicaHost host, ICatalog catalog)

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>The place of a voting replica, and of the leader on it.</summary>
 internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) : FamilySlot(range, node, life)

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>Gives jobs this node's data directory.</summary>
 internal sealed class ReplicaStore(NodeStorage storage, ReplicaHost host, IncomingCopies copies) : IReplicaStore

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Hosting;
+namespace GrainDb.Engine.Replicas;
 
 /// <summary>
 /// Decides when a replica reads its state into memory. A follower promises and appends without it, so its state can

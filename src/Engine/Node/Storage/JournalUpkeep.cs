@@ -1,4 +1,4 @@
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal.Journals;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Mail;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;

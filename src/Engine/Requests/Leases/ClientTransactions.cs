@@ -4,7 +4,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Runs a client's one-request transaction, which may name leases or have an idempotency key.</summary>
 internal sealed class ClientTransactions(

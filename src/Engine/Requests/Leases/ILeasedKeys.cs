@@ -1,7 +1,7 @@
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 
-namespace GrainDb.Engine.Jobs.Sweeps;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Finds the keys whose newest versions name a lease.</summary>
 internal interface ILeasedKeys

@@ -1,11 +1,10 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Leases;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Leases;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Leases as this node shows them to operators.</summary>
 internal sealed class LeaseDirectory(ILeaseRanges ranges, CatalogCache catalog, TimeProvider time) : ILeaseDirectory

@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Leases;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>
 /// Where leases are. The id decides the keyspace for good: a plain grant takes that of its node's region, and a grant

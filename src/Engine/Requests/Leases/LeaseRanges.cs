@@ -1,5 +1,4 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Leases;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
@@ -9,7 +8,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Takes the reads and writes of leases to their ranges.</summary>
 internal sealed class LeaseRanges(

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Keys;
-using GrainDb.Engine.Leases;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
@@ -10,7 +9,7 @@ using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Leases as this node offers them: checks a request, and gives it to the engine.</summary>
 internal sealed class LeaseStore(

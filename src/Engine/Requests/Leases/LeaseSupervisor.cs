@@ -1,9 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Leases;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Changes;
@@ -12,7 +11,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>
 /// Runs a <see cref="ReaperDriver"/> for each range of leases that this node leads. So every lease has a reaper,

@@ -1,11 +1,11 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Leases;
+using GrainDb.Engine.Jobs;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Jobs.Sweeps;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>
 /// Ends each <see cref="SweepRow"/>: it sweeps every range of its keyspaces, and then takes the keyspace out of the

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Jobs.Sweeps;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
@@ -7,7 +6,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Leasing;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>Asks the leader of a range for its leased keys. The other keys and all values stay on its node.</summary>
 internal sealed class LeasedKeys(RangeRouter router) : ILeasedKeys

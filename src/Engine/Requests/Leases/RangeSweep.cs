@@ -1,11 +1,10 @@
-using GrainDb.Engine.Leases;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Leases;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Jobs.Sweeps;
+namespace GrainDb.Engine.Leases;
 
 /// <summary>
 /// One pass over the leased keys of a range. After a failure it goes on where it was. It sets the keys aside whose

@@ -6,7 +6,6 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -16,7 +15,7 @@ using GrainDb.Interfaces.Regions;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.LostWrites;
+namespace GrainDb.Engine.Outcomes;
 
 /// <summary>
 /// Lost writes as rows of <see cref="SystemKeyspaces.Lost"/>, which the first of them creates. All replicas give a

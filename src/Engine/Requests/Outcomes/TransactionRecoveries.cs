@@ -1,9 +1,8 @@
-using GrainDb.Engine.Loops;
-using GrainDb.Engine.Outcomes;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Transactions;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Drivers;
+namespace GrainDb.Engine.Outcomes;
 
 /// <summary>Runs the <see cref="RecoveryWorkers"/> while the node runs.</summary>
 internal sealed class TransactionRecoveries(

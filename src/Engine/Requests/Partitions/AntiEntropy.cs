@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 

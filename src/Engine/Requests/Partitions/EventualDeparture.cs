@@ -1,8 +1,8 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Replicas;

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 
 namespace GrainDb.Engine.Partitions;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Mail;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;

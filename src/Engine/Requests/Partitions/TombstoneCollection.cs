@@ -1,6 +1,6 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Eventual;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Time;
 using Microsoft.Extensions.Logging;
 

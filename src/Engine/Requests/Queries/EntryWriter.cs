@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// Commits entries together with the <see cref="ProgressRow"/>, on the condition that nobody else has written that row.

@@ -8,7 +8,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>What the indexers and queries of a node share.</summary>
 internal sealed record IndexContext(

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Jobs.Keyspaces;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;

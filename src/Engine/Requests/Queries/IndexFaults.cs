@@ -1,4 +1,4 @@
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>Deliberate errors of indexes. See <c>DeliberateError</c>.</summary>
 internal static class IndexFaults

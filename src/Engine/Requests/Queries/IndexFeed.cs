@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// The changes of an index's keys, range by range, by one view of the catalog. An indexer needs no order between keys,

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// Moves the entries from the timestamp <c>done</c> to a later one. For each changed key it writes the difference

@@ -1,14 +1,14 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>Runs an <see cref="Indexer"/> for each index whose first range this node leads.</summary>
 internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges local, ILogger<IndexSupervisor> logger)

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// Builds an index, and keeps it up with the changes of its keys (docs/protocols/indexes.md). Several can run for one

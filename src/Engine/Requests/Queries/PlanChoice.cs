@@ -1,4 +1,3 @@
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

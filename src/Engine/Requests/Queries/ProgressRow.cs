@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 
-namespace GrainDb.Engine.Indexes;
+namespace GrainDb.Engine.Queries;
 
 /// <summary>
 /// The row that each transaction of an indexer checks and writes. While <see cref="Doing"/> is zero, the entries are

@@ -1,5 +1,4 @@
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

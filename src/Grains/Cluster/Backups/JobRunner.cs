@@ -1,6 +1,5 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
-using GrainDb.Engine.Loops;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Backups;

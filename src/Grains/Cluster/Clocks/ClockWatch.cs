@@ -1,7 +1,7 @@
 using System.Globalization;
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;

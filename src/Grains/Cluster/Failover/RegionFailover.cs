@@ -1,5 +1,5 @@
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.LostWrites;
+using GrainDb.Engine.Outcomes;
 using GrainDb.Grains.Topology;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Splits;
-using GrainDb.Engine.Loops;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;

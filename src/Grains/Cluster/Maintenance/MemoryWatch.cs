@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Loops;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using Microsoft.Extensions.Logging;

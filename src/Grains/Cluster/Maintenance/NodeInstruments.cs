@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Feeds;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Clocks;

@@ -1,11 +1,10 @@
 using GrainDb.Engine.Control;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Jobs.Recovery;
 using GrainDb.Engine.Jobs.Successions;
-using GrainDb.Engine.Mail;
 using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Partitions;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Engine.Wiring;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Loops;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;

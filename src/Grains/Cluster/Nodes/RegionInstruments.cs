@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Hosting;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Hosting;

@@ -1,9 +1,8 @@
 using System.Runtime.CompilerServices;
-using GrainDb.Grains.Placement;
 using Orleans.CodeGeneration;
 using Orleans.Serialization.Invocation;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// Makes calls from other regions in this one. They are never sent on, so two regions that disagree about a grain's

@@ -1,4 +1,4 @@
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// What the host knows of other regions, and its way to their nodes. The host authenticates both ends of a connection.

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Orleans.Serialization;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// A connection from a node of another region. It makes that node's calls here, and sends the answers back.

@@ -4,7 +4,7 @@ using System.IO.Pipelines;
 using System.Threading.Channels;
 using GrainDb.Interfaces.Errors;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>What a frame is. The numbers are on the wire. A node ignores kinds that it does not know.</summary>
 internal enum FrameKind : byte

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>Log messages of links between regions: event ids 2500–2519.</summary>
 internal static partial class LinkLog

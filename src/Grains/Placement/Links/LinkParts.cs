@@ -1,7 +1,7 @@
 using GrainDb.Grains.Node;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>What connects a node with the Orleans clusters of other regions.</summary>
 internal static class LinkParts

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// The network between regions whose nodes are all in this process. Each node listens on a free port of the loopback

@@ -1,12 +1,11 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text;
-using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// This node's connection to one node of another region, with the calls that wait for an answer. It connects again

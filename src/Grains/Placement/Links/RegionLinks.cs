@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
-using GrainDb.Engine.Loops;
-using GrainDb.Grains.Placement;
+using GrainDb.Engine.Jobs;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// Keeps a link to every node of the other regions, and takes their links while this node's silo is active. See

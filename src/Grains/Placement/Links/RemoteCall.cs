@@ -1,4 +1,4 @@
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>A grain call on its way to another region.</summary>
 /// <param name="Grain">The grain that is called.</param>

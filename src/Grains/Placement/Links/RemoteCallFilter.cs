@@ -1,11 +1,10 @@
 using System.Collections.Frozen;
-using GrainDb.Grains.Placement;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Serialization.Invocation;
 
-namespace GrainDb.Grains.Links;
+namespace GrainDb.Grains.Placement.Links;
 
 /// <summary>
 /// Sends calls for grains of other regions over the links. So callers use the same grain contracts wherever a node is.

@@ -3,7 +3,7 @@ using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Orders;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>Takes an amount from an account, or returns it. A row stays as the account's book entry.</summary>
 internal sealed class AccountCharge : IEffect

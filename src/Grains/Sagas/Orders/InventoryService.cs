@@ -3,7 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// Stock and prices. <c>reserve</c> takes all lines of an order out of stock, or none, and returns what they cost now.

@@ -3,7 +3,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Orders;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 internal sealed record OrderLine(string? Sku, long Quantity)
 {

@@ -1,8 +1,7 @@
-using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Orders;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>Registers the parts of a node that process orders.</summary>
 internal static class OrderParts

@@ -1,11 +1,10 @@
 using System.Text.Json;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
-using GrainDb.Grains.Sagas;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// A service of the order workflow: one action and its inverse on rows of its own keyspace. Subclasses define the

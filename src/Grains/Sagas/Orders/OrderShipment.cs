@@ -4,7 +4,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// Creates or cancels the shipment of an order. An order has at most one shipment; a cancelled one stays visible as a

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Sagas;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// Lets callers read and set stock, accounts and shipments. One transaction reads or writes all rows of an item.

@@ -3,7 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// Accounts and charges. <c>charge</c> takes an amount from an account, if the balance is high enough; <c>refund</c>

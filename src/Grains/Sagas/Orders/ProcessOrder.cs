@@ -1,7 +1,7 @@
 using System.Text.Json;
 using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// The built-in saga definition <c>process_order</c>. The saga's id is the order's. To change the definition, add a

@@ -4,7 +4,7 @@ using GrainDb.Engine.Sagas;
 using GrainDb.Interfaces.Orders;
 using GrainDb.Interfaces.Transactions;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>Takes the lines of an order out of stock, or returns them.</summary>
 internal sealed class Reservation : IEffect

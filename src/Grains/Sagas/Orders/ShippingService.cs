@@ -3,7 +3,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Participants;
 using GrainDb.Engine.Sagas;
 
-namespace GrainDb.Grains.Orders;
+namespace GrainDb.Grains.Sagas.Orders;
 
 /// <summary>
 /// Shipments. <c>create</c> creates the shipment of an order, if the carrier takes it; <c>cancel</c> cancels it.

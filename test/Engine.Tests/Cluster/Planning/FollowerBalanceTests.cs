@@ -3,7 +3,7 @@ using GrainDb.Engine.Topology;
 using GrainDb.Interfaces.Ranges;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class FollowerBalanceTests
 {

@@ -4,7 +4,7 @@ using GrainDb.Engine.Tests.Ring;
 using GrainDb.Engine.Topology;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class TargetPlacementProperties
 {

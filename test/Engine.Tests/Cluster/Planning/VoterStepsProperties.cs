@@ -2,7 +2,7 @@ using CsCheck;
 using GrainDb.Engine.Topology;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Topology;
+namespace GrainDb.Engine.Tests.Planning;
 
 public sealed class VoterStepsProperties
 {

@@ -11,7 +11,7 @@ public sealed class RingExampleTests
     public void The_page_shows_the_example_and_what_it_prints()
     {
         var source = File.ReadAllText(
-            Path.Combine(Repository.Root, "test", "Engine.Tests", "Ring", "RingExampleTests.cs")
+            Path.Combine(Repository.Root, "test", "Engine.Tests", "Cluster", "Ring", "RingExampleTests.cs")
         );
         const string Begin = "// The example:\n";
         var example = source[

@@ -1,4 +1,4 @@
-using GrainDb.Engine.Mail;
+using GrainDb.Engine.Routing;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -8,7 +8,7 @@ using GrainDb.Simulation.Core;
 using GrainDb.Simulation.Hosting;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Mail;
+namespace GrainDb.Engine.Tests.Routing;
 
 /// <summary>
 /// Node a sends reads to node b. An answer by letter has the key as its value, and one by a call has none.

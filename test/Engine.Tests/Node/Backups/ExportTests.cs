@@ -6,7 +6,7 @@ using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Tests.Eventual;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;

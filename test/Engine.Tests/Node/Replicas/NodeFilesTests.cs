@@ -1,10 +1,10 @@
-using GrainDb.Engine.Hosting;
+using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Hosting;
+namespace GrainDb.Engine.Tests.Replicas;
 
 /// <summary>What a node makes of its files after a race, or after work that was left half done.</summary>
 public sealed class NodeFilesTests : IDisposable

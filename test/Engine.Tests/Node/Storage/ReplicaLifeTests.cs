@@ -4,7 +4,7 @@ using GrainDb.Engine.Wal;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Life;
+namespace GrainDb.Engine.Tests.Storage;
 
 public sealed class ReplicaLifeTests
 {

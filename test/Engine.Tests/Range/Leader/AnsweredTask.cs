@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>
 /// Everything runs in the test's thread: a task is complete when it should be, and is never waited for.

@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Keys;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 public sealed class ChangeProtectionsTests
 {

@@ -1,12 +1,12 @@
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Tests.Life;
+using GrainDb.Engine.Tests.Memory;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>What a leader refuses, and what it does not, when its node's memory is full.</summary>
 public sealed class FullLeaderTests

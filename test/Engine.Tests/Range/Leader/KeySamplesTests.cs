@@ -3,7 +3,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Interfaces.Keyspaces;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 public sealed class KeySamplesTests
 {

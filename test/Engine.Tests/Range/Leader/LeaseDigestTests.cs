@@ -8,7 +8,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>A version keeps the digest of the lease with which it was put.</summary>
 public sealed class LeaseDigestTests

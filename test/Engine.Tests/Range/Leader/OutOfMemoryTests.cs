@@ -6,9 +6,9 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Disks;
 using Xunit;
-using static GrainDb.Engine.Tests.Ranges.RangeRig;
+using static GrainDb.Engine.Tests.Leader.RangeRig;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 public sealed class OutOfMemoryTests
 {

@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>The queue on a log that nobody flushes: the test says what is committed.</summary>
 public sealed class ProposalQueueTests

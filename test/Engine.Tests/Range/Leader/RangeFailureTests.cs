@@ -9,7 +9,7 @@ using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Disks;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 public sealed class RangeFailureTests
 {

@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 public sealed class RangeLeaderTests
 {

@@ -16,7 +16,7 @@ using GrainDb.Simulation.Disks;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>
 /// One replica and its leader on a simulated disk, in one thread: flushes run when the test says so, so that it decides

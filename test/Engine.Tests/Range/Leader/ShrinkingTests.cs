@@ -3,9 +3,9 @@ using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using Xunit;
-using static GrainDb.Engine.Tests.Ranges.RangeRig;
+using static GrainDb.Engine.Tests.Leader.RangeRig;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>Removed data leaves the disk without further writes.</summary>
 public sealed class ShrinkingTests

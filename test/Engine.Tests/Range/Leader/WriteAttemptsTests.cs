@@ -4,7 +4,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>What the sender of a write tells its caller after a series of results.</summary>
 public sealed class WriteAttemptsTests

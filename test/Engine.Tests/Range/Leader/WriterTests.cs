@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Ranges;
+namespace GrainDb.Engine.Tests.Leader;
 
 /// <summary>A version keeps the API key that wrote it.</summary>
 public sealed class WriterTests

@@ -1,6 +1,6 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Replicas;
 using GrainDb.Simulation.Disks;
 using Xunit;

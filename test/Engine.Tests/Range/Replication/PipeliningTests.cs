@@ -1,6 +1,6 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;

@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.State;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

@@ -1,6 +1,6 @@
 using System.Text;
 using GrainDb.Engine.State;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation;
 using Xunit;

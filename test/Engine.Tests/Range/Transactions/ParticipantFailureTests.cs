@@ -1,6 +1,6 @@
 using CsCheck;
 using GrainDb.Engine.Ranges;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Replication;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;

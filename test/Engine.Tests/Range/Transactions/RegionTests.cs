@@ -1,5 +1,5 @@
 using System.Text;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;

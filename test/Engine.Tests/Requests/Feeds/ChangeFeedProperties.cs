@@ -1,13 +1,13 @@
 using System.Text;
 using CsCheck;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Changes;
+namespace GrainDb.Engine.Tests.Feeds;
 
 /// <summary>
 /// Through any history of commits, transactions, crashes and collection a reader that goes on from where it stands gets

@@ -5,7 +5,7 @@ using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Transactions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Changes;
+namespace GrainDb.Engine.Tests.Feeds;
 
 public sealed class ChangeMergerTests
 {

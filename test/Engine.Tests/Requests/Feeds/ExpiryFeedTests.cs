@@ -2,12 +2,12 @@ using System.Text;
 using CsCheck;
 using GrainDb.Engine.Changes;
 using GrainDb.Engine.State;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Keys;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Changes;
+namespace GrainDb.Engine.Tests.Feeds;
 
 /// <summary>A feed has one event for every key that expires, at its place in the order.</summary>
 public sealed class ExpiryFeedTests

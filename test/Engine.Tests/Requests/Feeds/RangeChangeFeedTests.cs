@@ -1,12 +1,12 @@
 using System.Text;
 using GrainDb.Engine.Ranges;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Changes;
+namespace GrainDb.Engine.Tests.Feeds;
 
 public sealed class RangeChangeFeedTests
 {

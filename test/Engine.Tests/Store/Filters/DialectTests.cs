@@ -1,6 +1,5 @@
 using System.Text;
 using GrainDb.Engine.Filters;
-using GrainDb.Engine.Indexes;
 using GrainDb.Engine.Queries;
 using GrainDb.Interfaces.Queries;
 using Xunit;

@@ -2,7 +2,7 @@ using GrainDb.Engine.Life;
 using GrainDb.Interfaces.Nodes;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Life;
+namespace GrainDb.Engine.Tests.Memory;
 
 /// <summary>Which idle replicas leave memory early.</summary>
 public sealed class EarlyUnloadingTests

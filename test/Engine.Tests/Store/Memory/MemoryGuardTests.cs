@@ -3,7 +3,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Life;
+namespace GrainDb.Engine.Tests.Memory;
 
 public sealed class MemoryGuardTests
 {

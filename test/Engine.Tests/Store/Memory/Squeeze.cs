@@ -1,6 +1,6 @@
 using GrainDb.Engine.Life;
 
-namespace GrainDb.Engine.Tests.Life;
+namespace GrainDb.Engine.Tests.Memory;
 
 /// <summary>Sets a guard's budget by what it uses now.</summary>
 internal static class Squeeze

@@ -1,5 +1,5 @@
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;

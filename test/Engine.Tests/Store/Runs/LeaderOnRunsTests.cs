@@ -1,6 +1,6 @@
 using GrainDb.Engine.Changes;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Errors;

@@ -1,7 +1,7 @@
 using GrainDb.Engine.Failover;
 using GrainDb.Engine.Jobs.Damage;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Replication;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;

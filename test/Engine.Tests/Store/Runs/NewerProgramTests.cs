@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Wal;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;

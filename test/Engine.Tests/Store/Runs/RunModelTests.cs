@@ -1,6 +1,6 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation;
 using GrainDb.Simulation.Disks;

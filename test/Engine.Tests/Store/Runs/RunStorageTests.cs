@@ -1,7 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Runs;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using Xunit;

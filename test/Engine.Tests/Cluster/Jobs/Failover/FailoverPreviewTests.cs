@@ -2,7 +2,7 @@ using GrainDb.Engine.Jobs.Successions;
 using GrainDb.Interfaces.Regions;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Failover;
+namespace GrainDb.Engine.Tests.Jobs.Failover;
 
 public sealed class FailoverPreviewTests
 {

@@ -4,7 +4,7 @@ using GrainDb.Engine.Failover;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
-using GrainDb.Engine.Tests.Ranges;
+using GrainDb.Engine.Tests.Leader;
 using GrainDb.Engine.Tests.Transactions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -15,7 +15,7 @@ using GrainDb.Interfaces.Transactions;
 using GrainDb.Simulation.Disks;
 using Xunit;
 
-namespace GrainDb.Engine.Tests.Failover;
+namespace GrainDb.Engine.Tests.Jobs.Failover;
 
 public sealed class RangeCutTests
 {
