@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Cli.Tests;
 using GrainDb.Client;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]

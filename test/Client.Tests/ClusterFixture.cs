@@ -1,4 +1,5 @@
 using System.Text;
+using GrainDb.Client.Tests;
 
 [assembly: AssemblyFixture(typeof(ClusterFixture))]
 

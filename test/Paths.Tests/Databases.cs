@@ -1,4 +1,5 @@
 using GrainDb.Client;
+using GrainDb.Paths.Tests;
 using GrainDb.Server;
 using GrainDb.Testing;
 using Microsoft.Extensions.DependencyInjection;

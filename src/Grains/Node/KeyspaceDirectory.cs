@@ -7,7 +7,7 @@ using GrainDb.Interfaces.Keyspaces;
 namespace GrainDb.Grains.Node;
 
 /// <summary>The keyspaces out of this node's view of the catalog.</summary>
-internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache meta, NodeOptions node, ILeaderHost host)
+internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache catalog, NodeOptions node, ILeaderHost host)
     : IKeyspaceDirectory
 {
     public async ValueTask<KeyspaceDescriptor?> FindAsync(
@@ -17,7 +17,7 @@ internal sealed class KeyspaceDirectory(MetaRequests requests, CatalogCache meta
     ) => (await requests.FindKeyspaceAsync(name, timeout, cancellationToken))?.Keyspace;
 
     public KeyspaceLayout? FindLayout(string name) =>
-        meta.Current?.FindActive(name) is { } map
+        catalog.Current?.FindActive(name) is { } map
             ? new(node.Name, node.Region, map.Ranges, range => host.FindLeader(range) is not null)
             : null;
 }

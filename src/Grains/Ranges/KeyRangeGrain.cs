@@ -25,7 +25,7 @@ internal sealed class KeyRangeGrain(
     LeaderRoutes routes,
     Elections elections,
     LiveNodes live,
-    CatalogCache meta,
+    CatalogCache catalog,
     IGrainFactory grains
 ) : LeaderOperations, IGrainBase, IKeyRangeGrain
 {
@@ -44,7 +44,7 @@ internal sealed class KeyRangeGrain(
         if (live.Find(target) is null)
             throw new GrainDbException(Failure.NotApplied(ErrorCode.Unavailable, $"node {target} is down"));
         // An idle range then gets its leader on the target, which the caller has made the first of its order.
-        await meta.RefreshAsync(CancellationToken.None).Quietly();
+        await catalog.RefreshAsync(CancellationToken.None).Quietly();
         var finding = FindLeaderAsync(ElectionReason.Operator);
         await finding.Quietly();
         if (finding.IsCompletedSuccessfully)
@@ -91,7 +91,7 @@ internal sealed class KeyRangeGrain(
             : new TimeoutException($"the leader of range {Range} was replaced");
 
     private async ValueTask<RangeDescriptor?> DescribeAsync() =>
-        meta.Find(Range) ?? (await meta.RefreshAsync(CancellationToken.None)).FindRange(Range);
+        catalog.Find(Range) ?? (await catalog.RefreshAsync(CancellationToken.None)).FindRange(Range);
 
     private async Task<IRangeLeaderGrain> FindLeaderAsync(ElectionReason reason)
     {

@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Ranges;
 /// Picks the silo from the local, immutable view of the catalog. Two silos whose views differ may pick differently:
 /// that costs a wrong placement, which the grain notices when it activates, and never safety.
 /// </summary>
-internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, CatalogCache meta)
+internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor health, CatalogCache catalog)
     : IPlacementDirector
 {
     private static readonly GrainType RangeType = GrainType.Create(GrainTypes.Range);
@@ -38,8 +38,8 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
     /// <exception cref="PlacementUnavailableException">None of them runs a node of the range.</exception>
     public async Task<SiloAddress> PlaceAsync(RangeId range, SiloAddress[] compatible)
     {
-        if (meta.Find(range) is null)
-            await meta.RefreshAsync(CancellationToken.None);
+        if (catalog.Find(range) is null)
+            await catalog.RefreshAsync(CancellationToken.None);
         var descriptor = DescriptorOf(range);
 
         // A node that does not know where the catalog is would wake it where it may not be able to lead. It asks the
@@ -51,7 +51,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
 
         // A caller in another region may know sooner that the range has moved here. The catalog cannot be asked
         // while it waits for its own placement.
-        if (range != RangeId.Meta && await meta.TryRefreshAsync(RefreshTimeout, CancellationToken.None))
+        if (range != RangeId.Meta && await catalog.TryRefreshAsync(RefreshTimeout, CancellationToken.None))
             descriptor = DescriptorOf(range);
         return Find(descriptor.Nodes, compatible) ?? throw NoSiloException(descriptor);
     }
@@ -69,7 +69,7 @@ internal sealed class RingPlacementDirector(LiveNodes nodes, HealthMonitor healt
     }
 
     private RangeDescriptor DescriptorOf(RangeId range) =>
-        meta.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
+        catalog.Find(range) ?? throw new PlacementUnavailableException($"range {range} does not exist");
 
     private SiloAddress? Find(IEnumerable<string> names, SiloAddress[] compatible) =>
         health

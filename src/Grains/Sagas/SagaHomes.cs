@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Sagas;
 /// are in <c>system.sagas</c>. The grain lives in the present home of that keyspace, which a failover changes. Two
 /// activations in two regions do no harm, because only one can append a row.
 /// </summary>
-internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes live, HealthMonitor health) : IGrainHomes
+internal sealed class SagaHomes(NodeOptions node, CatalogCache catalog, LiveNodes live, HealthMonitor health) : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Saga);
 
@@ -26,7 +26,7 @@ internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes l
 
     /// <summary>All keyspaces with logs of sagas. A new one comes last, so cursors of lists stay valid.</summary>
     public IReadOnlyList<KeyspaceMap> Keyspaces =>
-        meta.Current is { } snapshot
+        catalog.Current is { } snapshot
             ?
             [
                 .. snapshot
@@ -51,7 +51,7 @@ internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes l
     /// <summary>The keyspace of the sagas whose ids name a region, or none.</summary>
     public string KeyspaceIn(string? region) =>
         region is not null
-        && meta.Current is { } snapshot
+        && catalog.Current is { } snapshot
         && SystemKeyspaces.SagasOf(region) is var own
         && (snapshot.FindKeyspace(own) is not null || NeedsOwn(snapshot, region))
             ? own
@@ -59,7 +59,7 @@ internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes l
 
     /// <summary>Returns why no saga can be at home in a region; null if one can, or no region is named.</summary>
     public Failure? CheckRegion(string? region) =>
-        (region, meta.Current) switch
+        (region, catalog.Current) switch
         {
             (null, _) => null,
             (_, { } snapshot) => snapshot.Regions.ElementAtOrDefault(0) == region
@@ -77,14 +77,14 @@ internal sealed class SagaHomes(NodeOptions node, CatalogCache meta, LiveNodes l
 
     /// <summary>When a saga's log was last failed over by force; zero if never.</summary>
     public Timestamp FailedOverAt(string id) =>
-        meta.Current?.FindActive(KeyspaceOf(id))?.Keyspace.FailedOverAt ?? Timestamp.Zero;
+        catalog.Current?.FindActive(KeyspaceOf(id))?.Keyspace.FailedOverAt ?? Timestamp.Zero;
 
     /// <summary>Whether a keyspace is at home in another Orleans cluster.</summary>
     public bool IsRemote(KeyspaceMap map) => live.IsRemote(map.Ranges[0].Replicas[0].Node);
 
     public string? NodeFor(GrainId grain)
     {
-        if (!live.HasRemoteNodes || meta.Current is not { } snapshot)
+        if (!live.HasRemoteNodes || catalog.Current is not { } snapshot)
             return null;
         var id = grain.Key.ToString();
         if (snapshot.FindActive(KeyspaceOf(id))?.Find(SagaKeys.Log(id)) is not { } range)

@@ -10,7 +10,7 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Grains.Sagas;
 
 /// <summary>Writes to the keyspaces of sagas, which clients cannot.</summary>
-internal sealed class SagaRows(CatalogCache meta, RangeRouter router, TimeProvider time)
+internal sealed class SagaRows(CatalogCache catalog, RangeRouter router, TimeProvider time)
 {
     private const string ContentType = "application/json";
 
@@ -40,7 +40,7 @@ internal sealed class SagaRows(CatalogCache meta, RangeRouter router, TimeProvid
             ? new(WriteResult.Failed(Failure.NotApplied(ErrorCode.Unavailable, "the request's time is up")))
             : router.WriteAsync(
                 new WriteAttempts(
-                    stamp is null || mayRepeatStamp ? meta.NewWriteId() : WriteId.None,
+                    stamp is null || mayRepeatStamp ? catalog.NewWriteId() : WriteId.None,
                     HasKey: stamp is not null && mayRepeatStamp
                 ),
                 (snapshot, sent) =>

@@ -1,4 +1,5 @@
 using GrainDb.Client;
+using GrainDb.Providers.Registration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

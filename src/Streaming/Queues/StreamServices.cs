@@ -1,5 +1,6 @@
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Calls;
+using GrainDb.Providers.Queues;
 using GrainDb.Providers.Registration;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -151,7 +151,7 @@ public sealed class DamagedReplicaTests : IAsyncLifetime
         var slot = range.Host(follower).Open.Single(open => open.Range == range.Id);
         var acceptor = slot.Acceptor!;
 
-        var turn = await slot.Turn.EnterAsync();
+        var turn = await slot.Lock.EnterAsync();
         var removing = range.Host(follower).RemoveReplicaAsync(range.Id, report.Replica, report.Epoch);
         // It was not refused, and waits for its turn.
         await _cluster.UntilAsync(() => Task.FromResult(slot.Checkpoints!.IsEnding));

@@ -38,7 +38,7 @@ public sealed class ReturnedNodesTests
         var host = range.Host(best);
         host.Freeze(range.Id, Timeout.InfiniteTimeSpan); // so that no heartbeat opens it again
         await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
-        using (await host.FindSlot(range.Id)!.Turn.EnterAsync()) // opening needs this turn
+        using (await host.FindSlot(range.Id)!.Lock.EnterAsync()) // opening needs this lock
             await range.UntilWrittenAsync(best, "key", "through it");
     }
 
@@ -52,7 +52,7 @@ public sealed class ReturnedNodesTests
 
         // Its leadership ends with that, and the followers miss nobody. A request asks it first.
         await host.UnloadAsync(range.Id, TestContext.Current.CancellationToken);
-        using (await host.FindSlot(range.Id)!.Turn.EnterAsync())
+        using (await host.FindSlot(range.Id)!.Lock.EnterAsync())
             Assert.Null((await cluster.PutAsync(range.Order[1], range.Keyspace, "key", "through another")).Failure);
     }
 

@@ -104,7 +104,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
         await cluster.UntilAsync(async () =>
         {
             foreach (var node in nodes)
-                turns.Add(await Host(node).FindSlot(Id)!.Turn.EnterAsync());
+                turns.Add(await Host(node).FindSlot(Id)!.Lock.EnterAsync());
             found = candidates.Where(Leads).Select(LeaderOn).FirstOrDefault();
             if (found is { } leader && Array.TrueForAll(nodes, other => Report(other)?.Epoch == leader.Epoch))
                 return true;
@@ -124,7 +124,7 @@ internal sealed class WatchedRange(GrainDbCluster cluster, string keyspace, Rang
             foreach (var node in Order)
             {
                 await ReleaseAsync(node);
-                turns.Add(await Host(node).FindSlot(Id)!.Turn.EnterAsync());
+                turns.Add(await Host(node).FindSlot(Id)!.Lock.EnterAsync());
             }
 
             if (Array.TrueForAll(Order, node => LeaderOn(node) is null))

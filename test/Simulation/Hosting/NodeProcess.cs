@@ -55,7 +55,7 @@ internal sealed class NodeProcess
                     Journal = TinyJournal.Draw(random),
                     Mail = new()
                     {
-                        Crowd = random.Next(3) == 0 ? 3 : 1,
+                        MinConcurrentRequests = random.Next(3) == 0 ? 3 : 1,
                         AppendTimeout = profile.Replication.LeaseDuration,
                         MergeTimeout = SimulatedCalls.ReplicaTimeout,
                         RequestTimeout = profile.CallTimeout,

@@ -6,10 +6,10 @@ internal sealed record MailOptions
     public static readonly MailOptions Default = new();
 
     /// <summary>From so many requests under way to a node, they share envelopes. Fewer gain nothing by that.</summary>
-    public int Crowd { get; init; } = 4;
+    public int MinConcurrentRequests { get; init; } = 4;
 
-    /// <summary>How long a crowd counts, and how long an answer shows that envelopes pass in both directions.</summary>
-    public TimeSpan Memory { get; init; } = TimeSpan.FromMilliseconds(250);
+    /// <summary>How long so many requests count, and how long an answer shows that envelopes pass both ways.</summary>
+    public TimeSpan ActivityWindow { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How often overdue tickets end.</summary>
     public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(100);

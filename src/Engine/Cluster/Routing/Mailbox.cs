@@ -22,9 +22,9 @@ internal sealed record MailContext(
 /// </summary>
 internal sealed class Mailbox(MailContext context)
 {
-    private readonly ConcurrentDictionary<string, Correspondent> _nodes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, PeerChannel> _nodes = new(StringComparer.Ordinal);
 
-    public Correspondent To(string node) => _nodes.GetOrAdd(node, static (name, shared) => new(name, shared), context);
+    public PeerChannel To(string node) => _nodes.GetOrAdd(node, static (name, shared) => new(name, shared), context);
 
     /// <summary>
     /// Opens an envelope on another thread, so that no continuation depends on the turns of the caller.

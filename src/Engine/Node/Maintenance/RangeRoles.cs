@@ -52,7 +52,7 @@ internal sealed class RangeRoles(
     }
 
     private static bool IsInUse(FamilySlot? slot) =>
-        slot is { Logged: not null } or { Turn.AllLeft.IsCompleted: false };
+        slot is { Logged: not null } or { Lock.AllLeft.IsCompleted: false };
 
     /// <summary>It does not wait for the election, because the transferee may be ending its roles too.</summary>
     private Task HandOverAsync(RangeId range, CancellationToken cancellationToken)

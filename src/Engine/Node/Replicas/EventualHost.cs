@@ -159,7 +159,7 @@ internal sealed class EventualHost(
         var budget = new TimeBudget(Time, RoomTimeout);
         do
         {
-            using (await slot.Turn.EnterAsync())
+            using (await slot.Lock.EnterAsync())
             {
                 if (!slot.Life.IsRetired)
                     await UseAsync(slot, byLeader: false);

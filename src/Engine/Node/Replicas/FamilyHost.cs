@@ -62,7 +62,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         var slot = SlotOf(range);
         slot.Life.Retire();
         Abort(slot);
-        using var turn = await slot.Turn.EnterAsync();
+        using var held = await slot.Lock.EnterAsync();
         await EndServiceAsync(slot);
     }
 
@@ -106,7 +106,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
 
     public bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry) =>
         FindSlot(range) is { } slot
-            ? slot is { Life.IsRetired: false, Turn.AllLeft.IsCompleted: true }
+            ? slot is { Life.IsRetired: false, Lock.AllLeft.IsCompleted: true }
                 && (
                     slot.Life.AwaitsDisk
                     || (entry.HasParkedTail && slot.Life.State == LifeState.Idle)
@@ -255,7 +255,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     {
         slot.Checkpoints?.End();
         Abort(slot);
-        return await slot.Turn.EnterAsync();
+        return await slot.Lock.EnterAsync();
     }
 
     private Lsn? WriteCheckpoint(TSlot slot, CheckpointPace? pace, CancellationToken cancellationToken)

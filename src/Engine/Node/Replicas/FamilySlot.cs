@@ -8,8 +8,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Replicas;
 
 /// <summary>
-/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only in
-/// its <see cref="Turn"/>.
+/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only under
+/// its <see cref="Lock"/>.
 /// </summary>
 internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 {
@@ -20,7 +20,7 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     protected string NodeName => node;
 
     /// <summary>One step at a time.</summary>
-    public Turns Turn { get; } = new();
+    public AsyncLock Lock { get; } = new();
 
     /// <summary>Of the replica that was last in memory; another one with every opening.</summary>
     public volatile CheckpointTurn? Checkpoints;

@@ -150,14 +150,14 @@ internal sealed class ReplicaHost(
     public async Task HandOverAsync(RangeLeader leader, string transferee)
     {
         var slot = SlotOf(leader.Range);
-        using var turn = await slot.Turn.EnterAsync();
+        using var held = await slot.Lock.EnterAsync();
         if (slot.Leader == leader)
             await EndLeadershipAsync(slot, transferee);
     }
 
     public async Task AttemptEndedAsync(RangeId range, TimeSpan timeout)
     {
-        if (FindSlot(range)?.Turn.AllLeft is not { IsCompleted: false } attempt)
+        if (FindSlot(range)?.Lock.AllLeft is not { IsCompleted: false } attempt)
             return;
         await attempt.WaitAsync(timeout, Time).Quietly();
         await Task.Yield(); // the attempt must not wait for the requests
@@ -225,7 +225,7 @@ internal sealed class ReplicaHost(
         ElectionReason reason
     )
     {
-        using var turn = await slot.Turn.EnterAsync();
+        using var held = await slot.Lock.EnterAsync();
         if (slot.Life is { IsRetired: true } or { State: LifeState.Removed })
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being deleted");
         if (IsLeaving && !ControlFaults.IgnoreDrain)
@@ -291,7 +291,7 @@ internal sealed class ReplicaHost(
 
     private async ValueTask<(ReplicaAcceptor? Acceptor, bool IsLost)> OpenAsync(ReplicaSlot slot, bool byLeader)
     {
-        using (await slot.Turn.EnterAsync())
+        using (await slot.Lock.EnterAsync())
             await UseAsync(slot, byLeader);
         // Of a slot that was removed: nothing, for now.
         return slot.Life.BrokenReason is null ? (slot.Acceptor, false) : (null, slot.Life.IsLost);

@@ -22,7 +22,7 @@ internal sealed class StateLoading(IScheduler scheduler, TimeProvider time, ILog
 
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(50);
 
-    private readonly Turns _turns = new();
+    private readonly AsyncLock _loading = new();
     private readonly ConcurrentDictionary<RangeLeader, bool> _elections = new();
 
     /// <summary>Runs an election. Followers wait for it, unless it fills a replica, which may take minutes.</summary>
@@ -61,7 +61,7 @@ internal sealed class StateLoading(IScheduler scheduler, TimeProvider time, ILog
                 continue;
             }
 
-            using var turn = await _turns.EnterAsync();
+            using var turn = await _loading.EnterAsync();
             try
             {
                 for (

@@ -12,8 +12,8 @@ namespace GrainDb.Engine.State;
 /// </summary>
 internal sealed class LoggedWrites(int maxCount)
 {
-    private readonly WriteMemory _first = new(maxCount);
-    private readonly WriteMemory _repeated = new(maxCount);
+    private readonly RecentWriteIds _first = new(maxCount);
+    private readonly RecentWriteIds _repeated = new(maxCount);
 
     public int Count => _first.Count + _repeated.Count;
 
@@ -54,7 +54,7 @@ internal sealed class LoggedWrites(int maxCount)
 }
 
 /// <summary>The <see cref="LoggedWrites"/> at one moment.</summary>
-/// <param name="FirstForgottenUpTo">See <see cref="WriteMemory.ForgottenUpTo"/>, of first attempts.</param>
+/// <param name="FirstForgottenUpTo">See <see cref="RecentWriteIds.ForgottenUpTo"/>, of first attempts.</param>
 /// <param name="RepeatedForgottenUpTo">The same of repetitions.</param>
 /// <param name="Writes">The first attempts and then the repetitions, each oldest first.</param>
 internal sealed record LoggedWritesCapture(

@@ -16,7 +16,7 @@ internal sealed record RangeCapacity
     public int Commits { get; init; } = TransactionLimits.MaxRememberedCommitsPerRange;
 
     /// <summary>For first attempts, and as many for repetitions.</summary>
-    public int WriteIds { get; init; } = WriteMemory.MaxCount;
+    public int WriteIds { get; init; } = RecentWriteIds.MaxCount;
 
     public int Prepared { get; init; } = TransactionMemory.MaxPreparedPerRange;
 

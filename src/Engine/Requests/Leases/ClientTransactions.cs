@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Leases;
 
 /// <summary>Runs a client's one-request transaction, which may name leases or have an idempotency key.</summary>
 internal sealed class ClientTransactions(
-    OneRequestRuns runs,
+    TransactDispatcher runs,
     RefusalRanges refusals,
     LeaseStore leased,
     TimeProvider time

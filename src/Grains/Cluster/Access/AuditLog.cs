@@ -22,7 +22,7 @@ namespace GrainDb.Grains.Access;
 /// </summary>
 internal sealed partial class AuditLog(
     NodeOptions node,
-    CatalogCache meta,
+    CatalogCache catalog,
     KeyspaceCatalog keyspaces,
     SystemTransactions transactions,
     IKeyValueStore keys,
@@ -146,7 +146,7 @@ internal sealed partial class AuditLog(
         try
         {
             // The default keyspace is created only while the database has no other.
-            if (meta.Current is not { Catalog.IsFresh: false } snapshot)
+            if (catalog.Current is not { Catalog.IsFresh: false } snapshot)
                 return "the database is being created";
             if (snapshot.FindActive(SystemKeyspaces.Audit) is null)
                 await keyspaces.EnsureAsync(SystemKeyspaces.AuditKeyspace, CancellationToken.None);

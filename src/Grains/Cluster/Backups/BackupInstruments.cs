@@ -9,7 +9,7 @@ namespace GrainDb.Grains.Backups;
 /// <summary>
 /// Metrics of the cluster's backups. They come from the catalog, so all nodes agree, also after a restart.
 /// </summary>
-internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : NodeMeter(node)
+internal sealed class BackupInstruments(NodeOptions node, CatalogCache catalog) : NodeMeter(node)
 {
     private readonly NodeOptions _node = node;
 
@@ -42,7 +42,7 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : N
 
     private IEnumerable<Measurement<long>> LastSuccess()
     {
-        if (meta.Current is not { } snapshot)
+        if (catalog.Current is not { } snapshot)
             yield break;
         var end = BackupHistory.LastSuccess(snapshot.BackupJobs)?.Job.EndedAt;
         if (end is not null || _node.BackupDirectory is not null || ScheduleSettings.EveryOf(snapshot) is not null)
@@ -51,7 +51,7 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : N
 
     private IEnumerable<Measurement<int>> LastFailure()
     {
-        var last = BackupHistory.LastFailure(meta.Current?.BackupJobs ?? [])?.Cause;
+        var last = BackupHistory.LastFailure(catalog.Current?.BackupJobs ?? [])?.Cause;
         foreach (var cause in Enum.GetValues<BackupFailureCause>())
             yield return new(
                 cause == last ? 1 : 0,
@@ -60,8 +60,8 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache meta) : N
     }
 
     private IEnumerable<Measurement<double>> Interval() =>
-        meta.Current is { } snapshot ? [new(ScheduleSettings.EveryOf(snapshot)?.TotalSeconds ?? 0)] : [];
+        catalog.Current is { } snapshot ? [new(ScheduleSettings.EveryOf(snapshot)?.TotalSeconds ?? 0)] : [];
 
     private IEnumerable<Measurement<int>> Failures() =>
-        meta.Current is { } snapshot ? [new(BackupHistory.FailuresSinceSuccess(snapshot.BackupJobs))] : [];
+        catalog.Current is { } snapshot ? [new(BackupHistory.FailuresSinceSuccess(snapshot.BackupJobs))] : [];
 }

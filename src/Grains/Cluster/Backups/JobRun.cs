@@ -10,7 +10,7 @@ namespace GrainDb.Grains.Backups;
 internal sealed class JobRun(
     BackupJob job,
     BackupJobs jobs,
-    CatalogCache meta,
+    CatalogCache catalog,
     MetaRequests requests,
     long bytesPerSecond,
     TimeProvider time,
@@ -54,10 +54,10 @@ internal sealed class JobRun(
             _reportedAt = time.GetTimestamp();
         }
 
-        if (meta.Current!.RunningJob?.Job.Id != job.Id)
+        if (catalog.Current!.RunningJob?.Job.Id != job.Id)
             throw BackupFailures.Of(
                 ErrorCode.BackupConflict,
-                meta.Current.FindJob(job.Id)?.Error ?? "the job has ended"
+                catalog.Current.FindJob(job.Id)?.Error ?? "the job has ended"
             );
     }
 

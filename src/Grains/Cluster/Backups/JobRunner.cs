@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Backups;
 internal sealed class JobRunner(
     NodeOptions node,
     BackupJobs jobs,
-    CatalogCache meta,
+    CatalogCache catalog,
     MetaRequests requests,
     TimeProvider time,
     ILogger<JobRunner> logger
@@ -42,7 +42,7 @@ internal sealed class JobRunner(
         if (!begun.IsRepeated)
             Task.Run(
                     () =>
-                        CarryOutAsync(new(job, jobs, meta, requests, node.BackupBytesPerSecond, Time, stopping), steps),
+                        CarryOutAsync(new(job, jobs, catalog, requests, node.BackupBytesPerSecond, Time, stopping), steps),
                     stopping
                 )
                 .Ignore();

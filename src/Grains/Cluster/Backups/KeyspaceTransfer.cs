@@ -17,7 +17,7 @@ namespace GrainDb.Grains.Backups;
 /// move and change leaders meanwhile.
 /// </summary>
 internal sealed class KeyspaceTransfer(
-    CatalogCache meta,
+    CatalogCache catalog,
     RangeRouter router,
     EventualPartitions partitions,
     EventualTransport transport,
@@ -108,7 +108,7 @@ internal sealed class KeyspaceTransfer(
                     ? ImportAsync(run, map, ofRange.Key, versions, Timestamp.Zero)
                     : run.RetryAsync(() =>
                         MergeAsync(
-                            Find(meta.Current!, map).Ranges[ofRange.Key],
+                            Find(catalog.Current!, map).Ranges[ofRange.Key],
                             [.. ofRange.Select(row => new KeyState(row.Key, row.Version.Value))]
                         )
                     )
@@ -218,7 +218,7 @@ internal sealed class KeyspaceTransfer(
             )
         );
         var needed = configuration
-            .Members.Where(replica => ofAll && !meta.Current!.Lost.Contains(replica.Node))
+            .Members.Where(replica => ofAll && !catalog.Current!.Lost.Contains(replica.Node))
             .ToList();
         return await QuorumAnswers.CollectAsync(requests, AreEnough, time) is { } answers
                 ? [.. answers.Select(answer => answer.Page)]
@@ -259,7 +259,7 @@ internal sealed class KeyspaceTransfer(
             await QuorumAnswers.CollectAsync(
                 requests,
                 some =>
-                    IsRestored(meta.Current!, range, id =>
+                    IsRestored(catalog.Current!, range, id =>
                         Array.Exists(some, answer => answer.IsDone && answer.Id == id)
                     ),
                 time

@@ -23,8 +23,8 @@ namespace GrainDb.Grains.Backups;
 /// </summary>
 internal sealed class RestoreSteps(
     KeyspaceTransfer transfer,
-    KeyspaceCatalog catalog,
-    CatalogCache meta,
+    KeyspaceCatalog keyspaceCatalog,
+    CatalogCache catalog,
     KeyspaceFilling filling,
     IKeyValueStore keys,
     DatabaseTime time,
@@ -80,7 +80,7 @@ internal sealed class RestoreSteps(
         await MakeRoomAsync(run, plan.Replaced);
         await TakeOverLeadAsync(run, plan.Manifest.Timestamp);
         var sagas = await filling.ReadDefinitionsAsync(run, plan);
-        var before = meta.Current!;
+        var before = catalog.Current!;
         var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
@@ -146,7 +146,7 @@ internal sealed class RestoreSteps(
             )
         );
         foreach (var map in replaced)
-            await run.RetryAsync(() => catalog.FinishDeletingAsync(map, run.Stopping));
+            await run.RetryAsync(() => keyspaceCatalog.FinishDeletingAsync(map, run.Stopping));
         await run.AmendAsync(row => row with { Fence = FenceState.Lifted });
     }
 
@@ -160,7 +160,7 @@ internal sealed class RestoreSteps(
             return;
         await run.AmendAsync(row => row with { RenewedAt = saved.ToTime() }); // the leap is no silence of the job
         context.Clock.Restore(saved);
-        foreach (var name in meta.Current!.Members.Select(node => node.Name).Except(meta.Current.Lost))
+        foreach (var name in catalog.Current!.Members.Select(node => node.Name).Except(catalog.Current.Lost))
             await run.RetryAsync(async () =>
             {
                 var behind = Failure.NotApplied(ErrorCode.Unavailable, $"node {name} lags behind the backup's time");
@@ -190,7 +190,7 @@ internal sealed class RestoreSteps(
     /// </summary>
     private Task RefreshAllViewsAsync()
     {
-        var snapshot = meta.Current!;
+        var snapshot = catalog.Current!;
         return Task.WhenAll(
             snapshot
                 .Members.Where(node => !snapshot.Lost.Contains(node.Name))
@@ -224,10 +224,10 @@ internal sealed class RestoreSteps(
                 .Chunk(((starts.Count - 1) / KeyspaceLimits.MaxPartitions) + 1)
                 .Select(neighbours => neighbours[0]),
         ];
-        await run.RetryAsync(() => catalog.CreateHiddenAsync(target, kept, run.Stopping));
+        await run.RetryAsync(() => keyspaceCatalog.CreateHiddenAsync(target, kept, run.Stopping));
 
         // Only a view in which this job runs proves that the keyspace is not that of a later job.
-        var snapshot = meta.Current!;
+        var snapshot = catalog.Current!;
         return
             snapshot.RunningJob?.Job.Id == run.Job.Id
             && snapshot.FindKeyspace(target.Name) is { State: KeyspaceState.Restoring } map

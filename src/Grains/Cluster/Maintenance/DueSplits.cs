@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Maintenance;
 internal sealed class DueSplits(
     NodeOptions node,
     LocalRanges local,
-    CatalogCache meta,
+    CatalogCache catalog,
     RangeSplits splits,
     TimeProvider time,
     ILogger<DueSplits> logger
@@ -98,7 +98,7 @@ internal sealed class DueSplits(
     /// range cannot be split.
     /// </summary>
     private byte[]? FindCut(RangeLeader leader) =>
-        meta.Current is { } snapshot
+        catalog.Current is { } snapshot
         && snapshot.FindRange(leader.Range) is { } range
         && snapshot.FindActive(range.Keyspace)?.CutsInside(range) is [_, ..] cuts
         && snapshot.FindSplit(range.Id) is null
@@ -121,7 +121,7 @@ internal sealed class DueSplits(
         if (_failed.TryGetValue(leader.Range, out var failed) && Time.GetElapsedTime(failed) < pause)
             return;
         if (
-            meta.Current is not { } snapshot
+            catalog.Current is not { } snapshot
             || snapshot.FindRange(leader.Range) is not { } range
             || snapshot.FindActive(range.Keyspace) is null
             || (SystemNames.HasOwnData(range.Keyspace) && RangeSplits.SagaCuts(range) is [])

@@ -16,7 +16,7 @@ namespace GrainDb.Grains.Nodes;
 internal sealed class CutOffRegion(
     NodeOptions node,
     NodeStorage storage,
-    CatalogCache meta,
+    CatalogCache catalog,
     CatalogFile file,
     BuiltInSagas sagas,
     LiveNodes live,
@@ -40,16 +40,16 @@ internal sealed class CutOffRegion(
         if (!live.HasRemoteNodes || live.IsConnecting)
             return false;
         if (
-            meta.Current is null
-            && meta.CutOffFailure is null
+            catalog.Current is null
+            && catalog.CutOffFailure is null
             && (live.UnreachableRegions.Count == 0 || time.GetElapsedTime(_started) < StartTimeout)
         )
             return false;
-        if (meta.Current is null)
-            file.Offer(file.TryRead(), meta);
+        if (catalog.Current is null)
+            file.Offer(file.TryRead(), catalog);
         if (
             !await AskOwnRegionAsync()
-            || meta.Current is not { Catalog.HadCache: true } snapshot
+            || catalog.Current is not { Catalog.HadCache: true } snapshot
             || snapshot.Catalog.DatabaseId != storage.Identity.DatabaseId
         )
             return false;
@@ -66,12 +66,12 @@ internal sealed class CutOffRegion(
     {
         var asked = live.Names()
             .Where(name => !live.IsRemote(name))
-            .Select(name => grains.GetGrain<INodeGrain>(name).CopyCatalogAsync(meta.Current?.Version ?? default))
+            .Select(name => grains.GetGrain<INodeGrain>(name).CopyCatalogAsync(catalog.Current?.Version ?? default))
             .ToList();
         await ((Task)Task.WhenAll(asked)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var answers = asked.FindAll(answer => answer.IsCompletedSuccessfully);
         foreach (var answer in answers)
-            file.Offer(await answer, meta);
+            file.Offer(await answer, catalog);
         return answers.Count * 2 > asked.Count;
     }
 }

@@ -24,7 +24,7 @@ namespace GrainDb.Grains.Nodes;
 internal sealed class DatabaseMembership(
     NodeOptions node,
     NodeRegistration registration,
-    CatalogCache meta,
+    CatalogCache catalog,
     CutOffRegion cutOff,
     KeyspaceCatalog keyspaces,
     HealthMonitor health,
@@ -59,7 +59,7 @@ internal sealed class DatabaseMembership(
     public Task FirstReady => _firstReady.Task;
 
     private bool IsJoining =>
-        _notReady is not null && meta.Current?.FindNode(node.Name) is not { State: NodeState.Removed };
+        _notReady is not null && catalog.Current?.FindNode(node.Name) is not { State: NodeState.Removed };
 
     protected override void OnStopping() => _notReady = "the node is stopping";
 
@@ -107,7 +107,7 @@ internal sealed class DatabaseMembership(
     {
         if (await registration.JoinAsync(settings.For, HasHints, cancellationToken) is { } refusal)
             return refusal;
-        var snapshot = meta.Current!;
+        var snapshot = catalog.Current!;
         if (live.HasLinks && snapshot.RegionOf(node.Name) is { } region && region != node.Region)
             return $"the database has this node in region {region}, "
                 + $"but its membership is that of region {node.Region}; run migrate-membership with --region {region}";
@@ -117,12 +117,12 @@ internal sealed class DatabaseMembership(
         if (snapshot.FirstLive(live.IsUp, live.HasRemoteNodes) == node.Name)
             await FinishKeyspacesAsync(snapshot, cancellationToken);
         await registration.ForgetDeletedAsync(snapshot);
-        sagas.Follow(meta.Current!);
+        sagas.Follow(catalog.Current!);
         if (snapshot.RunningJob is { Job.Kind: BackupJobKind.Restore })
             return null; // it may be replacing the keyspaces of the first start, and its operator must reach the node
         var missing = node.BootstrapNodes.Where(name => snapshot.FindNode(name) is null).ToList();
         if (
-            meta.Current is { Catalog.IsFresh: false } current
+            catalog.Current is { Catalog.IsFresh: false } current
             && current.FindKeyspace(SystemKeyspaces.Default) is not { State: KeyspaceState.Creating }
         )
             return HasOnlyDefaults(current) ? FindMissingKeyspace(current) : null;
@@ -167,13 +167,13 @@ internal sealed class DatabaseMembership(
             if (
                 snapshot.FindKeyspace(later.Name) is null
                 && !snapshot.IsBeingRestored(later.Name)
-                && meta.Current is { Catalog.IsFresh: false }
+                && catalog.Current is { Catalog.IsFresh: false }
             )
                 await FinishKeyspaceAsync(later, cancellationToken);
         }
 
         if (
-            meta.Current is { Catalog: { IsFresh: false, HadCache: false } }
+            catalog.Current is { Catalog: { IsFresh: false, HadCache: false } }
             && await FinishKeyspaceAsync(SystemKeyspaces.CacheKeyspace, cancellationToken)
         )
             await RecordCacheAsync(cancellationToken);
@@ -182,8 +182,8 @@ internal sealed class DatabaseMembership(
     /// <summary>Records that the cache keyspace was created once. From then on clients may delete it.</summary>
     private async Task RecordCacheAsync(CancellationToken cancellationToken)
     {
-        while (meta.Current is { Catalog: { HadCache: false } catalog } snapshot)
-            await meta.TryChangeAsync(snapshot, catalog with { HadCache = true }, [], cancellationToken);
+        while (catalog.Current is { Catalog: { HadCache: false } row } snapshot)
+            await catalog.TryChangeAsync(snapshot, row with { HadCache = true }, [], cancellationToken);
     }
 
     /// <summary>

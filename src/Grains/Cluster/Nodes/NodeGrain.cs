@@ -46,8 +46,8 @@ internal sealed class NodeGrain(
     ClockWatch clocks,
     OpenTransactions transactions,
     HealthMonitor health,
-    CatalogFile catalog,
-    CatalogCache meta
+    CatalogFile catalogFile,
+    CatalogCache catalog
 ) : Grain, INodeGrain, IMailGrain, ICoordinatorsGrain
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) =>
@@ -122,10 +122,10 @@ internal sealed class NodeGrain(
 
     public Task<Failure?> GiveUpAsync(RangeId range, KeyGap[] gaps) => Task.Run(() => damaged.GiveUpAsync(range, gaps));
 
-    public Task RefreshViewAsync() => meta.RefreshAsync(CancellationToken.None);
+    public Task RefreshViewAsync() => catalog.RefreshAsync(CancellationToken.None);
 
     public Task<byte[]?> CopyCatalogAsync(Timestamp above) =>
-        meta.Current?.Version > above ? Task.Run(catalog.TryRead) : Task.FromResult<byte[]?>(null);
+        catalog.Current?.Version > above ? Task.Run(catalogFile.TryRead) : Task.FromResult<byte[]?>(null);
 
     public Task DeliverAsync(Envelope envelope)
     {

@@ -20,7 +20,7 @@ internal sealed partial class OldNodeWatch(
     NodeOptions node,
     NodeStorage storage,
     LiveNodes live,
-    CatalogCache meta,
+    CatalogCache catalog,
     IGrainFactory grains,
     TimeProvider time,
     ILogger<OldNodeWatch> logger
@@ -99,7 +99,7 @@ internal sealed partial class OldNodeWatch(
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return others.FindAll(other =>
-            _formats.TryGetValue(other.Value, out var format) && ClusterFormat.IsTooOld(format, meta.Current)
+            _formats.TryGetValue(other.Value, out var format) && ClusterFormat.IsTooOld(format, catalog.Current)
         );
     }
 

@@ -9,17 +9,17 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Grains.Nodes;
 
 /// <summary>Metrics of ranges that cannot serve.</summary>
-internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, CatalogCache meta, LiveNodes live)
+internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, CatalogCache catalog, LiveNodes live)
     : NodeMeter(node)
 {
     private readonly string _node = node.Name;
 
     /// <summary>Ranges with a voter in memory here that have no leader, or one that no quorum follows.</summary>
     public int WithoutLeader =>
-        host.Open.Count(slot => LacksLeader(slot) && meta.Find(slot.Range)?.ReaderOn(_node) is null);
+        host.Open.Count(slot => LacksLeader(slot) && catalog.Find(slot.Range)?.ReaderOn(_node) is null);
 
     /// <summary>Ranges of the whole cluster that have no majority of replicas on live nodes.</summary>
-    public int WithoutQuorum => meta.Current?.Ranges.Count(LacksQuorum) ?? 0;
+    public int WithoutQuorum => catalog.Current?.Ranges.Count(LacksQuorum) ?? 0;
 
     protected override void Observe(Meter meter)
     {

@@ -19,7 +19,7 @@ namespace GrainDb.Grains.Nodes;
 /// </summary>
 internal sealed class RegionInstruments(
     NodeOptions node,
-    CatalogCache meta,
+    CatalogCache catalog,
     LiveNodes live,
     ReplicaHost host,
     LocalRanges local,
@@ -59,7 +59,7 @@ internal sealed class RegionInstruments(
     private static KeyValuePair<string, object?> Tag(string name, string? value) => new(name, value);
 
     private IEnumerable<Measurement<int>> Reachable() =>
-        (meta.Current?.Members ?? [])
+        (catalog.Current?.Members ?? [])
             .GroupBy(row => row.Region, StringComparer.Ordinal)
             .Select(region => new Measurement<int>(
                 region.Any(row => live.Find(row.Name) is not null) ? 1 : 0,
@@ -67,7 +67,7 @@ internal sealed class RegionInstruments(
             ));
 
     private IEnumerable<Measurement<double>> Ages() =>
-        meta.Current is not { } snapshot || !clock.IsSettled
+        catalog.Current is not { } snapshot || !clock.IsSettled
             ? []
             : snapshot
                 .Ranges.Where(range => range.ReaderOn(_node) is not null)
@@ -82,7 +82,7 @@ internal sealed class RegionInstruments(
         state.IsZero ? double.PositiveInfinity : Math.Max(0, clock.Now().Milliseconds - state.Milliseconds) / 1000.0;
 
     private IEnumerable<Measurement<long>> Records() =>
-        meta.Current is not { Regions.Count: > 1 } snapshot
+        catalog.Current is not { Regions.Count: > 1 } snapshot
             ? []
             : local
                 .All.SelectMany(
@@ -102,7 +102,7 @@ internal sealed class RegionInstruments(
                 ));
 
     private IEnumerable<Measurement<int>> Missing() =>
-        meta.Current is not { Regions.Count: > 1 } snapshot
+        catalog.Current is not { Regions.Count: > 1 } snapshot
             ? []
             : local
                 .All.SelectMany(leader => CopiesOf(snapshot, leader))

@@ -14,7 +14,7 @@ namespace GrainDb.Grains.Nodes;
 /// </summary>
 internal sealed class RegionViews(
     NodeOptions node,
-    CatalogCache meta,
+    CatalogCache catalog,
     LiveNodes live,
     HybridLogicalClock clock,
     IGrainFactory grains,
@@ -25,7 +25,7 @@ internal sealed class RegionViews(
 
     public async Task<IReadOnlyList<RegionStatus>> GetRegionsAsync(CancellationToken cancellationToken)
     {
-        if (meta.Current is not { } snapshot || !clock.IsSettled)
+        if (catalog.Current is not { } snapshot || !clock.IsSettled)
             throw new GrainDbException(
                 Failure.NotApplied(ErrorCode.Unavailable, $"node {node.Name} is still starting")
             );

@@ -15,7 +15,7 @@ namespace GrainDb.Engine.Tests.Routing;
 /// </summary>
 public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
 {
-    private static readonly MailOptions Options = new() { Crowd = 2, EnvelopeBytes = 8 << 10 };
+    private static readonly MailOptions Options = new() { MinConcurrentRequests = 2, EnvelopeBytes = 8 << 10 };
     private static readonly RangeId Led = new(1);
 
     private readonly World _world = new(1, Trace.None) { HasChance = false };
@@ -84,7 +84,7 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
         Open();
         _losesAnswers = true;
         var lost = Ask(3);
-        Pass(Options.Memory);
+        Pass(Options.ActivityWindow);
 
         Assert.All(Ask(3), read => Assert.Empty(ValueOf(read)));
         Assert.DoesNotContain(lost, read => read.IsCompleted);
@@ -162,7 +162,7 @@ public sealed class MailboxTests : IEnvelopeCarrier, ILetterDesk
     /// <summary>A first crowd keeps its calls, and sends a letter that only asks for its return.</summary>
     private void Open()
     {
-        Assert.All(Ask(Options.Crowd), read => Assert.Empty(ValueOf(read)));
+        Assert.All(Ask(Options.MinConcurrentRequests), read => Assert.Empty(ValueOf(read)));
         _sent.Clear();
     }
 

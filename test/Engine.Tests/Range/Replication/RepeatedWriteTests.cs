@@ -162,7 +162,7 @@ public sealed class RepeatedWriteTests
         var (plain, overtaken) = (NewRequest(RangeRig.Put("k", "v")), NewRequest(RangeRig.Put("k", "w")));
         Send(plain);
         var written = Repeat(overtaken).Version;
-        _trio.Pass((int)WriteMemory.Retention.TotalMilliseconds + 1000);
+        _trio.Pass((int)RecentWriteIds.Retention.TotalMilliseconds + 1000);
         Send(NewRequest(RangeRig.Put("other", "v")));
         _trio.Pass(500);
         Assert.All(_trio.Replicas.Values, replica => Assert.Equal(1, replica.Replica.Transactions.Writes.Count));
@@ -193,15 +193,15 @@ public sealed class RepeatedWriteTests
     [Fact]
     public void AFloodOfWritesPushesOutOnlyFirstAttempts()
     {
-        var (memory, start) = (new LoggedWrites(WriteMemory.MaxCount), _leader.Replica.Clock.Now());
+        var (memory, start) = (new LoggedWrites(RecentWriteIds.MaxCount), _leader.Replica.Clock.Now());
         memory.Apply(new LoggedWrite(IdAt(0), start, Existed: false, IsRepetition: true, IsMismatch: false), start);
-        for (var i = 1; i <= WriteMemory.MaxCount + 1; i++)
+        for (var i = 1; i <= RecentWriteIds.MaxCount + 1; i++)
             memory.Apply(
                 new LoggedWrite(IdAt(i), start, Existed: false, IsRepetition: false, IsMismatch: false),
                 start
             );
 
-        Assert.Equal(WriteMemory.MaxCount + 1, memory.Count);
+        Assert.Equal(RecentWriteIds.MaxCount + 1, memory.Count);
         Assert.NotNull(memory.Find(IdAt(0), isRepetition: false));
         Assert.Equal(
             (null, true),

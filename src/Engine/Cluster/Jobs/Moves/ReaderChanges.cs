@@ -31,7 +31,7 @@ internal sealed class ReaderChanges(
     /// Changes that wait for their write. The catalog takes one write at a time, so all that wait go together.
     /// </summary>
     private readonly ConcurrentDictionary<RangeId, Change> _waiting = new();
-    private readonly Turns _writing = new();
+    private readonly AsyncLock _writing = new();
 
     private sealed record Change(RangeLeader Leader, ReplicaDescriptor[] Created);
 

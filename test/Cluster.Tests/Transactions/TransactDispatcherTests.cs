@@ -21,7 +21,7 @@ namespace GrainDb.Cluster.Tests.Transactions;
 /// attempt is told and the user with it, holds for the first one too, when it arrives at last. The range is a real
 /// leader on a real log.
 /// </summary>
-public sealed class OneRequestRunsTests : IAsyncLifetime
+public sealed class TransactDispatcherTests : IAsyncLifetime
 {
     private static readonly ReadOnlyMemory<byte> Flag = "a-flag"u8.ToArray();
     private static readonly ReadOnlyMemory<byte> Target = "a-target"u8.ToArray();
@@ -219,7 +219,7 @@ public sealed class OneRequestRunsTests : IAsyncLifetime
         };
 
     private async Task<TransactResult> RunAsync() =>
-        await new OneRequestRuns(_context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { }).RunAsync(
+        await new TransactDispatcher(_context, _ranges.Cache, _ranges.Calls, onAnswered: static (_, _) => { }).RunAsync(
             new TransactRequest
             {
                 Checks = [new TransactCheck("wide", Flag, CheckKind.ValueEquals, Timestamp.Zero, "on"u8.ToArray())],

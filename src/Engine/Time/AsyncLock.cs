@@ -1,17 +1,17 @@
 namespace GrainDb.Engine.Time;
 
 /// <summary>
-/// Lets callers take turns in the order of their arrival. Unlike a semaphore it needs no timer or thread of its own, so
+/// A lock that callers get in the order of their arrival. Unlike a semaphore it needs no timer or thread of its own, so
 /// the simulator can run it. Thread-safe.
 /// </summary>
-internal sealed class Turns
+internal sealed class AsyncLock
 {
     private Task _last = Task.CompletedTask;
 
     /// <summary>Ends when all who have entered so far have left.</summary>
     public Task AllLeft => Volatile.Read(ref _last);
 
-    /// <summary>Waits for the turn, which lasts until the result is disposed.</summary>
+    /// <summary>Waits for the lock, which is held until the result is disposed.</summary>
     public async Task<IDisposable> EnterAsync()
     {
         var stay = new Stay();

@@ -10,7 +10,7 @@ namespace GrainDb.Engine.State;
 /// that it looks for. The owner synchronizes.
 /// </summary>
 /// <param name="maxCount">The most writes. Beyond it the oldest are removed early.</param>
-internal sealed class WriteMemory(int maxCount)
+internal sealed class RecentWriteIds(int maxCount)
 {
     /// <summary>The most writes in the product.</summary>
     public const int MaxCount = 131_072;

@@ -14,7 +14,7 @@ namespace GrainDb.Engine.Outcomes;
 /// <param name="catalog">The node's view.</param>
 /// <param name="router">The way to the ranges.</param>
 /// <param name="onAnswered">Gets how long a transaction took, and why it did not commit.</param>
-internal sealed class OneRequestRuns(
+internal sealed class TransactDispatcher(
     CoordinatorContext context,
     ICatalog catalog,
     RangeRouter router,

@@ -11,20 +11,20 @@ namespace GrainDb.Engine.Routing;
 /// answered a letter. Any other keeps its own call. That is as fast for a lone request, and its failure can tell that
 /// nothing happened, which a lost letter cannot. Thread-safe.
 /// </summary>
-internal sealed class Correspondent
+internal sealed class PeerChannel
 {
     private readonly string _node;
     private readonly MailContext _context;
     private readonly Outbox _outbox;
-    private readonly Tickets _tickets;
+    private readonly PendingRequests _tickets;
     private int _underWay;
 
     // Timestamps. A race only moves one of them a little.
-    private long _crowdedUntil = long.MinValue;
+    private long _busyUntil = long.MinValue;
     private long _passesUntil = long.MinValue;
     private long _probedUntil = long.MinValue;
 
-    public Correspondent(string node, MailContext context)
+    public PeerChannel(string node, MailContext context)
     {
         (_node, _context) = (node, context);
         _outbox = new(
@@ -87,7 +87,7 @@ internal sealed class Correspondent
     public void Open(Letter[] letters)
     {
         if (Array.Exists(letters, static letter => letter.Kind != LetterKind.Request))
-            _passesUntil = MayPost() ? After(Now, _context.Options.Memory) : long.MinValue;
+            _passesUntil = MayPost() ? After(Now, _context.Options.ActivityWindow) : long.MinValue;
         using var together = SharedWork.Gather();
         foreach (var letter in letters)
         {
@@ -144,16 +144,16 @@ internal sealed class Correspondent
     private bool TakesLetters(int underWay)
     {
         var (now, options) = (Now, _context.Options);
-        if (underWay >= options.Crowd)
-            _crowdedUntil = After(now, options.Memory);
-        if (now >= _crowdedUntil)
+        if (underWay >= options.MinConcurrentRequests)
+            _busyUntil = After(now, options.ActivityWindow);
+        if (now >= _busyUntil)
             return false;
         if (now < _passesUntil)
             return true;
 
         if (now >= _probedUntil)
         {
-            _probedUntil = After(now, options.Memory);
+            _probedUntil = After(now, options.ActivityWindow);
             if (MayPost())
                 _outbox.Add(new(LetterKind.Request, Ticket: 0, Range: 0, Body: null), bytes: 0);
         }
