@@ -81,7 +81,11 @@ internal sealed class RangeLeaderGrain(
     public async Task<Lsn> CheckpointAsync()
     {
         await RequireLeaderAsync();
-        return (host.FindSlot(Range)?.Checkpoints is { } checkpoints ? await Activation!.RunLongAsync(checkpoints.NowAsync) : null)
+        return (
+            host.FindSlot(Range)?.Checkpoints is { } checkpoints
+                ? await Activation!.RunLongAsync(checkpoints.NowAsync)
+                : null
+        )
             ?? throw new GrainDbException(
                 Failure.NotApplied(
                     ErrorCode.Unavailable,

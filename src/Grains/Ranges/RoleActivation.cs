@@ -44,7 +44,10 @@ internal sealed class RoleActivation(IGrainContext context, RangeRole role, Rang
             return await running;
         running.Ignore();
         throw new GrainDbException(
-            Failure.Unknown(ErrorCode.OutcomeUnknown, $"the leader of range {range} was deactivated; the work may go on")
+            Failure.Unknown(
+                ErrorCode.OutcomeUnknown,
+                $"the leader of range {range} was deactivated; the work may go on"
+            )
         );
     }
 

@@ -16,7 +16,8 @@ namespace GrainDb.Grains.Sagas;
 /// are in <c>system.sagas</c>. The grain lives in the present home of that keyspace, which a failover changes. Two
 /// activations in two regions do no harm, because only one can append a row.
 /// </summary>
-internal sealed class SagaHomes(NodeOptions node, CatalogCache catalog, LiveNodes live, HealthMonitor health) : IGrainHomes
+internal sealed class SagaHomes(NodeOptions node, CatalogCache catalog, LiveNodes live, HealthMonitor health)
+    : IGrainHomes
 {
     public GrainType Type { get; } = GrainType.Create(GrainTypes.Saga);
 

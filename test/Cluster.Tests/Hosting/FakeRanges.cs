@@ -8,6 +8,7 @@ using GrainDb.Engine.Outcomes;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Tests.Storage;
 using GrainDb.Engine.Time;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
@@ -58,7 +59,7 @@ internal sealed class FakeRanges
             Time,
             NullLogger<HealthMonitor>.Instance
         );
-        var opener = new StorageRig(options, Clock).Opener;
+        var opener = new StorageRig(options, new StorageOptions(), Clock).Opener;
         Nodes = new OrleansNodes(options, Live, Health, grains);
         var host = Host = new ReplicaHost(
             options,

@@ -23,8 +23,9 @@ public sealed class FolderTests
     [InlineData("EventSourcing")]
     public void Each_folder_uses_only_those_that_the_architecture_lists_below_it(string project)
     {
-        var uses = new FolderUses($"GrainDb.{project}", ReadSource(project));
         var rows = ReadTable(project);
+        string[] groups = [.. rows.Keys.Where(folder => folder.Contains('/')).Select(folder => folder.Split('/')[0])];
+        var uses = new FolderUses($"GrainDb.{project}", ReadSource(project), groups);
 
         Assert.NotEmpty(uses.All);
         // A library's public types lie in its root for their namespace. They use its folders, which use them.
@@ -63,6 +64,21 @@ public sealed class FolderTests
         Assert.Contains("Street -> Hall: Guest.cs uses Table", uses.All);
     }
 
+    [LongFact]
+    public void A_group_counts_by_its_folders()
+    {
+        var uses = new FolderUses(
+            "Sample",
+            [
+                ("House/Kitchen/Cook.cs", "namespace Sample; class Cook { Table table; }"),
+                ("House/Hall/Chairs/Table.cs", "namespace Sample; class Table { }"),
+            ],
+            "House"
+        );
+
+        Assert.Equal(["House/Kitchen -> House/Hall: Cook.cs uses Table"], uses.All);
+    }
+
     private static IEnumerable<(string Path, string Text)> ReadSource(string project)
     {
         var directory = Path.Combine(RepositoryDirectory(), "src", project);
@@ -75,14 +91,23 @@ public sealed class FolderTests
             .Select(file => (Path.GetRelativePath(directory, file).Replace('\\', '/'), File.ReadAllText(file)));
     }
 
-    /// <summary>The row of each folder in the project's table.</summary>
+    /// <summary>How far down each folder stands in the project's table. In a group, the left one is lower.</summary>
     private static Dictionary<string, int> ReadTable(string project) =>
         File.ReadLines(Path.Combine(RepositoryDirectory(), "docs", "ARCHITECTURE.md"))
-            .SkipWhile(line => line != $"| `src/{project}` | |")
+            .SkipWhile(line => !line.StartsWith($"| `src/{project}` |", StringComparison.Ordinal))
             .Skip(2)
             .TakeWhile(line => line.Length > 0)
-            .SelectMany((line, row) => line.Split('|')[1].Split(',').Select(name => (name.Trim(' ', '`'), row)))
+            .SelectMany(ReadRow)
             .ToDictionary(StringComparer.Ordinal);
+
+    private static IEnumerable<(string Folder, int Depth)> ReadRow(string line, int row)
+    {
+        const int Width = 100;
+        var cells = line.Split('|')[1..^2].Select(cell => cell.Replace("`", "").Replace(" ", "")).ToArray();
+        return cells is [var group, { Length: > 0 } folders]
+            ? folders.Split(',').Select((folder, place) => ($"{group}/{folder}", row * Width - place))
+            : cells[0].Split(',').Select(folder => (folder, row * Width));
+    }
 
     private static string RepositoryDirectory([CallerFilePath] string file = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(file)!, "../../.."));

@@ -5,8 +5,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace GrainDb.Silo.Tests.Folders;
 
 /// <summary>
-/// Which folders of a project use types of which others. Folders inside these are their chapters and do not count. It
-/// is read from the source, because the compiled program does not show who uses a constant.
+/// Which folders of a project use types of which others. A group counts by the folders in it. Folders inside all others
+/// are their chapters and do not count. It is read from the source, because the compiled program does not show who uses
+/// a constant.
 /// </summary>
 internal sealed class FolderUses
 {
@@ -24,10 +25,14 @@ internal sealed class FolderUses
 
     private readonly SortedDictionary<string, SortedDictionary<string, string>> _uses = new(StringComparer.Ordinal);
 
+    private readonly string[] _groups;
+
     /// <param name="assembly">Name of the project's assembly, whose internal types others may show it.</param>
     /// <param name="files">Source by path, relative to the project.</param>
-    public FolderUses(string assembly, IEnumerable<(string Path, string Text)> files)
+    /// <param name="groups">The top folders that only group others.</param>
+    public FolderUses(string assembly, IEnumerable<(string Path, string Text)> files, params string[] groups)
     {
+        _groups = groups;
         var compilation = CSharpCompilation.Create(
             assembly,
             files.Select(file => CSharpSyntaxTree.ParseText(file.Text, WithoutComments, file.Path)),
@@ -85,7 +90,13 @@ internal sealed class FolderUses
         node is CompilationUnitSyntax or BaseNamespaceDeclarationSyntax
         || (node is ClassDeclarationSyntax type && type.Modifiers.Any(SyntaxKind.StaticKeyword));
 
-    private static string FolderOf(SyntaxTree tree) => tree.FilePath.Split('/') is [var folder, _, ..] ? folder : Root;
+    private string FolderOf(SyntaxTree tree) =>
+        tree.FilePath.Split('/') switch
+        {
+            [var group, var folder, _, ..] when _groups.Contains(group) => $"{group}/{folder}",
+            [var folder, _, ..] => folder,
+            _ => Root,
+        };
 
     /// <summary>An extension method is named after a dot. A type is not, unless that follows its namespace.</summary>
     private static bool CanName(SimpleNameSyntax name, SyntaxNode declaration)

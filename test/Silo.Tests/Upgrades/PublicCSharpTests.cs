@@ -1,3 +1,4 @@
+using GrainDb.Grains.Hosting;
 using Xunit;
 
 namespace GrainDb.Silo.Tests.Upgrades;
@@ -29,4 +30,11 @@ public sealed class PublicCSharpTests
         var missing = released.Except(Today.Value, StringComparer.Ordinal).ToList();
         Assert.True(missing.Count == 0, $"what {release} had and is missing today:\n{string.Join('\n', missing)}");
     }
+
+    [Fact]
+    public void Released_programs_find_the_exception_of_a_start_in_its_former_assembly() =>
+        Assert.Equal(
+            typeof(NodeStartException),
+            Type.GetType("GrainDb.Grains.Hosting.NodeStartException, GrainDb.Grains")
+        );
 }

@@ -18,9 +18,9 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public double Weight => 1;
 
-    public string DataDirectory => "/data";
+    public string DataDirectory { get; init; } = "/data";
 
-    public IReadOnlyList<string> BootstrapNodes { get; } =
+    public IReadOnlyList<string> BootstrapNodes { get; init; } =
     [.. Enumerable.Range(0, profile.CatalogVoters).Select(Machine.NameOf)];
 
     public string? HttpEndpoint => null;

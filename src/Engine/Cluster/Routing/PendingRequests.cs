@@ -12,7 +12,13 @@ namespace GrainDb.Engine.Routing;
 /// <param name="tick">The time between two ticks.</param>
 /// <param name="scheduler">Runs them.</param>
 /// <param name="time">Source of durations.</param>
-internal sealed class PendingRequests(long first, Func<object?> process, TimeSpan tick, IScheduler scheduler, TimeProvider time)
+internal sealed class PendingRequests(
+    long first,
+    Func<object?> process,
+    TimeSpan tick,
+    IScheduler scheduler,
+    TimeProvider time
+)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<long, Ticket> _open = [];

@@ -17,7 +17,15 @@ internal sealed class SystemTransactions(
     Action<TimeSpan, Failure?> onAnswered
 )
 {
-    private readonly TransactDispatcher _runs = new(context with { MayWriteSystem = true }, catalog, router, onAnswered);
+    private readonly TransactDispatcher _runs = new(
+        context with
+        {
+            MayWriteSystem = true,
+        },
+        catalog,
+        router,
+        onAnswered
+    );
 
     /// <inheritdoc cref="ITransactionStore.TransactAsync"/>
     public ValueTask<TransactResult> TransactAsync(

@@ -42,7 +42,10 @@ internal sealed class JobRunner(
         if (!begun.IsRepeated)
             Task.Run(
                     () =>
-                        CarryOutAsync(new(job, jobs, catalog, requests, node.BackupBytesPerSecond, Time, stopping), steps),
+                        CarryOutAsync(
+                            new(job, jobs, catalog, requests, node.BackupBytesPerSecond, Time, stopping),
+                            steps
+                        ),
                     stopping
                 )
                 .Ignore();

@@ -1,9 +1,9 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Grains.Hosting;
 using GrainDb.Simulation.Disks;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using static GrainDb.Engine.Tests.Wal.JournalRig;
 

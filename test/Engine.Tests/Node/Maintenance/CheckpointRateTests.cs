@@ -1,7 +1,8 @@
 using GrainDb.Engine.Maintenance;
 using Microsoft.Extensions.Time.Testing;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Hosting;
+namespace GrainDb.Engine.Tests.Maintenance;
 
 public sealed class CheckpointRateTests
 {

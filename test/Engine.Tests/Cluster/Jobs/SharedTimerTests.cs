@@ -1,7 +1,8 @@
 using GrainDb.Engine.Jobs;
 using Microsoft.Extensions.Time.Testing;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Hosting;
+namespace GrainDb.Engine.Tests.Jobs;
 
 public sealed class SharedTimerTests
 {

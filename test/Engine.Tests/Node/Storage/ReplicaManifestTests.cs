@@ -5,8 +5,9 @@ using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Hosting;
+namespace GrainDb.Engine.Tests.Storage;
 
 public sealed class ReplicaManifestTests : IDisposable
 {
@@ -15,7 +16,7 @@ public sealed class ReplicaManifestTests : IDisposable
     private static readonly Guid Second = new(2, 0, 0, [0, 0, 0, 0, 0, 0, 0, 0]);
     private static readonly RangeConfiguration Voters = new([new("node1", First), new("node2", Second)], []);
 
-    private readonly TestDirectory _directory = new();
+    private readonly TemporaryDirectory _directory = new();
     private ReplicaManifest _manifest;
 
     public ReplicaManifestTests() => _manifest = Load();

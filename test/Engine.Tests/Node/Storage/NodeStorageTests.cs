@@ -1,13 +1,17 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Storage;
+using GrainDb.Engine.Time;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
+using Xunit;
 
-namespace GrainDb.Cluster.Tests.Hosting;
+namespace GrainDb.Engine.Tests.Storage;
 
 public sealed class NodeStorageTests : IDisposable
 {
@@ -17,11 +21,23 @@ public sealed class NodeStorageTests : IDisposable
     private static readonly Guid Other = Guid.NewGuid();
     private static readonly RangeConfiguration Voters = new([new("node1", Replica)], []);
 
-    private readonly TestDirectory _directory = new();
+    private readonly TemporaryDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
 
-    private StorageRig Open(string node = "node1") => StorageRig.Open(_directory, node, Bootstrap);
+    private StorageRig Open(string node = "node1") => OpenWith(node, Bootstrap);
+
+    private StorageRig OpenWith(string node, params string[] bootstrap)
+    {
+        var settings = new MachineSettings(node, "default", Profile.WithUsualTimes(3))
+        {
+            DataDirectory = _directory[node],
+            BootstrapNodes = bootstrap,
+        };
+        var rig = new StorageRig(settings, settings, new(TimeProvider.System, HybridLogicalClock.DefaultMaxOffset));
+        rig.Storage.Open();
+        return rig;
+    }
 
     private static ReplicaCreation Plan(StorageRig node, Guid replica) =>
         new(node.Storage.Identity.Incarnation, [new(Range, replica, Voters)]);
@@ -244,28 +260,21 @@ public sealed class NodeStorageTests : IDisposable
     [Fact]
     public void A_new_node_cannot_have_a_name_that_no_path_reaches_and_one_that_has_it_goes_on()
     {
-        var refused = Assert.Throws<NodeStartException>(() => StorageRig.Open(_directory, ".", "."));
+        var refused = Assert.Throws<NodeStartException>(() => OpenWith(".", "."));
         Assert.Contains("cannot be called '.'", refused.Message, StringComparison.Ordinal);
 
         var earlier = new NodeIdentity(".", Guid.NewGuid(), DatabaseId: null);
         earlier.Save(new NativeFileSystem(), Path.Combine(_directory.Path, "."));
-        using var node = StorageRig.Open(_directory, ".", ".");
+        using var node = OpenWith(".", ".");
         Assert.Equal(earlier, node.Storage.Identity);
     }
 
     [Fact]
     public void An_even_number_of_bootstrap_nodes_is_refused()
     {
-        var refused = Assert.Throws<NodeStartException>(() => StorageRig.Open(_directory, "node1", "node1", "node2"));
+        var refused = Assert.Throws<NodeStartException>(() => OpenWith("node1", "node1", "node2"));
         Assert.Equal("node node1: 2 bootstrap nodes: must be an odd number, at most 7", refused.Message);
     }
-
-    [Fact]
-    public void Released_programs_find_the_exception_of_a_start_in_its_former_assembly() =>
-        Assert.Equal(
-            typeof(NodeStartException),
-            Type.GetType("GrainDb.Grains.Hosting.NodeStartException, GrainDb.Grains")
-        );
 
     [Fact]
     public void A_replica_whose_removal_has_begun_is_not_opened_again()
