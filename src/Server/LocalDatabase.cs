@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Api.Keyspaces;

@@ -8,8 +8,8 @@ using GrainDb.Interfaces.Ranges;
 namespace GrainDb.Engine.Replicas;
 
 /// <summary>
-/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only under
-/// its <see cref="Lock"/>.
+/// The place of one range's replica on this node: its life, and the replica while it is in memory. It changes only
+/// under its <see cref="Lock"/>.
 /// </summary>
 internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
 {
