@@ -3,7 +3,6 @@ using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Sagas;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 
 namespace GrainDb.Cluster.Tests.Placement;
 

@@ -7,7 +7,6 @@ using GrainDb.Engine.Storage;
 using GrainDb.Grains.Placement;
 using GrainDb.Interfaces.Changes;
 using GrainDb.Interfaces.Eventual;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Ranges;
 using Orleans.Core.Internal;
 
@@ -122,7 +121,9 @@ public sealed class RangeGrainTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         // Orleans takes a grain for idle whose requests are local.
         var open = _cluster.Service<EventualHost>(0).FindOpen(partition);
         var acceptor = range.Host(range.Order[1]).FindOpen(range.Id);
-        await Grains.GetGrain<IManagementGrain>(0).ForceActivationCollection(TimeSpan.Zero);
+        await Grains
+            .GetGrain<IManagementGrain>(0)
+            .ForceActivationCollection(TimeSpan.Zero, TestContext.Current.CancellationToken);
         Assert.Null((await client.PutAsync(0, "k", "v")).Failure);
         Assert.Same(open, _cluster.Service<EventualHost>(0).FindOpen(partition));
         Assert.Same(acceptor, range.Host(range.Order[1]).FindOpen(range.Id));
