@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Transactions of GrainDb beside those of PostgreSQL, through GrainDb.Client and Npgsql: three processes each on
+# What an application gets from GrainDb and from PostgreSQL, through GrainDb.Client and Npgsql: three processes each on
 # loopback, with TLS and a quorum, in turn in one run. The balances are checked after each round.
 #
 #   dotnet build -c Release && test/Measure/compare-transactions.sh [CASE...]
 #
+# get, scan of 10 000 orders as JSON, each written twelve times; a scan reads 100        put  overwrites such orders
 # delegate  two gets and two puts over two ranges, among 10 000 accounts; PostgreSQL locks with FOR UPDATE
 # busy      the same among 20 accounts       named  with TransactionOptions.Claim       lone  delegate, with one task
 # transfer  one round trip among 10 000      contended  among 20
@@ -23,11 +24,12 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 built=bin/${CONFIGURATION:-Release}/net10.0
 base=${BASE_PORT:-28100}
 declare -A work=([delegate]="delegate many" [busy]="delegate few" [named]="named few" [lone]="delegate many"
-    [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -")
+    [transfer]="transfer many" [contended]="transfer few" [tpcb]="tpcb -"
+    [get]="get orders" [scan]="scan orders" [put]="put drafts")
 declare -A servers=([postgres]=postgres [graindb]=graindb [spread]=graindb [mixed]=graindb [old-client]=graindb
     [before]=before [old-nodes]=before)
 declare -A port=([graindb]=$base [before]=$((base + 10))) asks answers
-read -ra cases <<<"${*:-delegate busy named tpcb transfer contended lone}"
+read -ra cases <<<"${*:-get scan put delegate busy named tpcb transfer contended lone}"
 read -ra sides <<<"${SIDES:-postgres graindb spread}"
 usage() { sed -n '2,/^set -euo/{/^set -euo/d;s/^# \{0,1\}//;p}' "${BASH_SOURCE[0]}" >&2 && exit 2; }
 for each in "${cases[@]}"; do [ -n "${work[$each]:-}" ] || usage; done
@@ -65,7 +67,9 @@ start_nodes() { # servers program
     done
     await is_balanced "$1"
     for table in many few; do ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{"splitKeys":["k1"]}'; done
-    for table in accounts tellers branches history; do ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{}'; done
+    for table in accounts tellers branches history orders drafts; do
+        ask "$1" 0 "/v1/keyspaces/$table" -X PUT --json '{}'
+    done
 }
 
 start_postgres_with_tls() {
@@ -148,6 +152,7 @@ for name in "${started[@]}"; do
         graindb) start_nodes graindb "${BINARY:-$repository/src/Silo/$built/graindb}" ;;
     esac
     load "$name" "fill -" 1 0
+    [ "$name" != postgres ] || sql -c 'VACUUM ANALYZE'
 done >/dev/null
 for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do
     for each in "${cases[@]}"; do

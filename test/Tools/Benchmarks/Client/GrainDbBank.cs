@@ -61,6 +61,20 @@ internal sealed class GrainDbBank(string connections) : IBank
                 .Put(Of("history"), $"{Guid.NewGuid():N}", 1)
         );
 
+    public Task CreateOrdersAsync(string table) => Task.CompletedTask;
+
+    public Task PutAsync(string table, Order order) =>
+        Any.Keyspace<Order>(table).PutAsync(Order.KeyOf(order.Number), order);
+
+    public async Task<Order> GetAsync(string table, int number) =>
+        (await Any.Keyspace<Order>(table).GetAsync(Order.KeyOf(number)))!.Value;
+
+    public async Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count)
+    {
+        var page = await Any.Keyspace<Order>(table).ScanPageAsync(KeyRange.Between(Order.KeyOf(first), null), count);
+        return [.. page.Items.Select(entry => entry.Value)];
+    }
+
     public void Dispose() => Array.ForEach(_clients, client => client.Dispose());
 
     /// <summary>Apart, so that the other loads also run on the client of 0.4.0.</summary>

@@ -1,6 +1,8 @@
 namespace GrainDb.Benchmarks.Client;
 
-/// <summary>The same transactions on each database. A table has balances by number, and all begin at zero.</summary>
+/// <summary>
+/// The same calls on each database. A table has orders, or balances by number that all begin at zero.
+/// </summary>
 internal interface IBank : IDisposable
 {
     Task CreateAsync(string table, int rows);
@@ -15,4 +17,12 @@ internal interface IBank : IDisposable
 
     /// <summary>TPC-B in one round trip: adds one unit to three balances, and a row to the history.</summary>
     Task DepositAsync(int account, int teller, int branch);
+
+    Task CreateOrdersAsync(string table);
+
+    Task PutAsync(string table, Order order);
+
+    Task<Order> GetAsync(string table, int number);
+
+    Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count);
 }

@@ -1,4 +1,6 @@
+using System.Text.Json;
 using Npgsql;
+using NpgsqlTypes;
 
 namespace GrainDb.Benchmarks.Client;
 
@@ -56,7 +58,43 @@ internal sealed class PostgresBank(string connection) : IBank
             Statement("INSERT INTO history (balance) VALUES (1)")
         );
 
+    public Task CreateOrdersAsync(string table) =>
+        RunAsync(Statement($"CREATE TABLE {table} (k text PRIMARY KEY, v jsonb NOT NULL)"));
+
+    public Task PutAsync(string table, Order order) =>
+        RunAsync(
+            new NpgsqlBatchCommand($"INSERT INTO {table} VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = excluded.v")
+            {
+                Parameters =
+                {
+                    new NpgsqlParameter<string> { TypedValue = Order.KeyOf(order.Number) },
+                    new NpgsqlParameter<byte[]>
+                    {
+                        TypedValue = JsonSerializer.SerializeToUtf8Bytes(order),
+                        NpgsqlDbType = NpgsqlDbType.Jsonb,
+                    },
+                },
+            }
+        );
+
+    public async Task<Order> GetAsync(string table, int number) =>
+        (await SelectAsync($"SELECT v FROM {table} WHERE k = $1", number))[0];
+
+    public async Task<IReadOnlyList<Order>> ScanAsync(string table, int first, int count) =>
+        await SelectAsync($"SELECT v, k FROM {table} WHERE k >= $1 ORDER BY k LIMIT {count}", first);
+
     public void Dispose() => _source.Dispose();
+
+    private async Task<List<Order>> SelectAsync(string sql, int number)
+    {
+        await using var command = _source.CreateCommand(sql);
+        command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = Order.KeyOf(number) });
+        await using var rows = await command.ExecuteReaderAsync();
+        var orders = new List<Order>();
+        while (await rows.ReadAsync())
+            orders.Add(JsonSerializer.Deserialize<Order>(rows.GetFieldValue<byte[]>(0))!);
+        return orders;
+    }
 
     private static NpgsqlBatchCommand Add(string table, int row, int amount) =>
         Statement($"UPDATE {table} SET balance = balance + $2 WHERE id = $1 RETURNING balance", row, amount);

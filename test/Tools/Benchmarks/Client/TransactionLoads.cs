@@ -3,12 +3,16 @@ using System.Diagnostics;
 namespace GrainDb.Benchmarks.Client;
 
 /// <summary>
-/// Transactions through the .NET clients of GrainDb and PostgreSQL. Each line of the input asks for a round: client,
-/// connection string, work, table, tasks, seconds, and whether it has the table alone. A failed call or a wrong
-/// balance ends the program.
+/// Transactions, gets, puts and scans through the .NET clients of GrainDb and PostgreSQL. Each line of the input asks
+/// for a round: client, connection string, work, table, tasks, seconds, and whether it has the table alone. A failed
+/// call, a wrong order or a wrong balance ends the program.
 /// </summary>
 internal static class TransactionLoads
 {
+    private const int Orders = 10_000;
+    private const int VersionsOfOrder = 12;
+    private const int OrdersOfScan = 100;
+
     private static readonly Dictionary<string, int> Rows = new(StringComparer.Ordinal)
     {
         ["many"] = 10_000,
@@ -30,17 +34,49 @@ internal static class TransactionLoads
             if (!banks.TryGetValue(connection, out var bank))
                 banks[connection] = bank =
                     kind == "postgres" ? new PostgresBank(connection) : new GrainDbBank(connection);
-            foreach (var (name, rows) in work == "fill" ? Rows : [])
-                await bank.CreateAsync(name, rows);
+            var (many, lasting) = (int.Parse(tasks), int.Parse(seconds));
             await output.WriteLineAsync(
-                work == "fill"
-                    ? "filled"
-                    : await RoundAsync(bank, work, table, int.Parse(tasks), int.Parse(seconds), isAlone: use == "alone")
+                work switch
+                {
+                    "fill" => await FillAsync(bank),
+                    "get" or "put" or "scan" => await MeasureAsync(() => CallAsync(bank, work, table), many, lasting),
+                    _ => await RoundAsync(bank, work, table, many, lasting, isAlone: use == "alone"),
+                }
             );
         }
 
         foreach (var bank in banks.Values)
             bank.Dispose();
+    }
+
+    /// <summary>Puts have a table of their own, so that the orders which are read keep their versions.</summary>
+    private static async Task<string> FillAsync(IBank bank)
+    {
+        foreach (var (name, rows) in Rows)
+            await bank.CreateAsync(name, rows);
+        await bank.CreateOrdersAsync("orders");
+        await bank.CreateOrdersAsync("drafts");
+        await Parallel.ForAsync(
+            0,
+            Orders * VersionsOfOrder,
+            new ParallelOptions { MaxDegreeOfParallelism = 64 },
+            (i, _) => new(bank.PutAsync("orders", Order.Of(i % Orders)))
+        );
+        return "filled";
+    }
+
+    private static async Task<int> CallAsync(IBank bank, string work, string table)
+    {
+        var number = Random.Shared.Next(Orders - OrdersOfScan);
+        if (work == "put")
+            await bank.PutAsync(table, Order.Of(number));
+        else if (
+            work == "get"
+                ? (await bank.GetAsync(table, number)).Number != number
+                : (await bank.ScanAsync(table, number, OrdersOfScan))[^1].Number != number + OrdersOfScan - 1
+        )
+            throw new InvalidOperationException($"the {work} of order {number} gave another one");
+        return 1;
     }
 
     private static async Task<string> RoundAsync(
