@@ -68,7 +68,13 @@ public sealed class TransactionSearchTests
             [FakeRanges.Left, FakeRanges.Right]
         );
 
-        Assert.Equal(expected, (await _ranges.PassTimeAsync(FindAsync(), stepMs: 100))!.Status);
+        // A search that waits for no range needs no time. Time that passes could run out before its threads have run.
+        var found =
+            expected == TransactionStatus.Aborted
+                ? await FindAsync().WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken)
+                : await _ranges.PassTimeAsync(FindAsync(), stepMs: 100);
+
+        Assert.Equal(expected, found!.Status);
     }
 
     /// <summary>

@@ -28,7 +28,11 @@ public sealed partial class DocumentedMetricsTests(ReleaseData data)
     internal static IReadOnlyList<string> OfIndexes { get; } =
     ["graindb_index_lag_seconds", "graindb_index_defined", "graindb_index_building"];
 
-    private static IEnumerable<string> Elsewhere => [.. OfReaders, .. OfSettings, .. OfIndexes];
+    /// <summary>These are of a user's silo. <c>GuideTests</c> and <c>DeliveryTests</c> look them up.</summary>
+    private static IReadOnlyList<string> OfProviders { get; } =
+    ["graindb.migration.copied_on_read", "graindb.streams.waiting"];
+
+    private static IEnumerable<string> Elsewhere => [.. OfReaders, .. OfSettings, .. OfIndexes, .. OfProviders];
 
     [Fact]
     public async Task Every_metric_that_a_page_names_is_in_metrics()
