@@ -50,6 +50,8 @@ internal sealed class RoleActivations(
         return activation;
     }
 
+    public RoleActivation? Find(RangeRole role, RangeId range) => _active.GetValueOrDefault((role, range));
+
     protected override Task StartedAsync(CancellationToken cancellationToken)
     {
         try
@@ -69,7 +71,7 @@ internal sealed class RoleActivations(
     {
         foreach (var (_, activation) in _active)
             activation.Look();
-        foreach (var (role, range) in roles.Held.Where(held => !_active.ContainsKey(held)))
+        foreach (var (role, range) in roles.Held.Where(held => Find(held.Role, held.Range) is null))
         {
             var id = GrainId.Create(TypeOf(role), new ReplicaKey(range, node.Name).ToString());
             grains.GetGrain<IRoleGrain>(id).ActivateAsync().Ignore();

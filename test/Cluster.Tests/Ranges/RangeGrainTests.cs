@@ -1,11 +1,14 @@
 using GrainDb.Cluster.Tests.Eventual;
 using GrainDb.Cluster.Tests.Hosting;
 using GrainDb.Cluster.Tests.Replication;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Storage;
 using GrainDb.Grains.Placement;
+using GrainDb.Grains.Ranges;
 using GrainDb.Interfaces.Changes;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Eventual;
 using GrainDb.Interfaces.Ranges;
 using Orleans.Core.Internal;
@@ -103,6 +106,30 @@ public sealed class RangeGrainTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
     }
 
     [Fact]
+    public async Task A_leader_s_deactivation_does_not_wait_for_a_long_command()
+    {
+        var range = await WatchedRange.CreateAsync(_cluster, "commanded");
+        var leader = Ids(GrainTypes.Leader, range.Id, range.Order[0]);
+        await UntilActiveAsync(leader, [.. leader]);
+        var (begun, ended) = (new TaskCompletionSource(), new TaskCompletionSource<int>());
+        var activation = _cluster.Service<RoleActivations>(range.Order[0]).Find(RangeRole.Leader, range.Id)!;
+        var command = activation.RunLongAsync(() =>
+        {
+            begun.SetResult();
+            return ended.Task;
+        });
+        await begun.Task;
+
+        await DeactivateAsync(leader);
+
+        Assert.Equal(
+            ErrorCode.OutcomeUnknown,
+            (await Assert.ThrowsAsync<GrainDbException>(() => command)).Failure.Code
+        );
+        ended.SetResult(0);
+    }
+
+    [Fact]
     public async Task Grains_follow_their_roles_and_end_with_their_keyspaces()
     {
         var range = await WatchedRange.CreateAsync(_cluster, "strong");
@@ -121,9 +148,7 @@ public sealed class RangeGrainTests(ThreeNodes nodes) : IClassFixture<ThreeNodes
         // Orleans takes a grain for idle whose requests are local.
         var open = _cluster.Service<EventualHost>(0).FindOpen(partition);
         var acceptor = range.Host(range.Order[1]).FindOpen(range.Id);
-        await Grains
-            .GetGrain<IManagementGrain>(0)
-            .ForceActivationCollection(TimeSpan.Zero, TestContext.Current.CancellationToken);
+        await Grains.GetGrain<IManagementGrain>(0).ForceActivationCollection(TimeSpan.Zero, Token);
         Assert.Null((await client.PutAsync(0, "k", "v")).Failure);
         Assert.Same(open, _cluster.Service<EventualHost>(0).FindOpen(partition));
         Assert.Same(acceptor, range.Host(range.Order[1]).FindOpen(range.Id));
