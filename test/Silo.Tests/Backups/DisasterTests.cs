@@ -98,6 +98,29 @@ public sealed class DisasterTests : BucketTestBase
     }
 
     [LongFact]
+    public async Task The_last_state_of_a_deleted_eventual_keyspace_comes_back_although_the_store_was_away()
+    {
+        await using var store = await StartStoreAsync(("BackupEvery", "30m"));
+        await StartAsync("one node", Variables);
+        await UntilAsync(async () => (await StatusAsync())["newest"] is not null);
+        await SendAsync("PUT", "/v1/keyspaces/carts", """{"family":"eventual"}""");
+        await SendAsync("PUT", "/v1/kv/carts/c1", "last");
+        var before = await PutAsync("/v1/kv/default/mark", [1]);
+        store.Relay.Refuses = _ => S3Relay.SlowDown;
+
+        await RunAsync(0, "keyspace", "delete", "carts", "--confirm", "carts");
+        Assert.Matches("keyspace_not_found", await GetAsync("/v1/kv/carts/c1", HttpStatusCode.NotFound));
+        store.Relay.Refuses = null;
+
+        await RunAsync(0, "restore", "latest", "-k", "carts");
+        Assert.Equal("last", await GetAsync("/v1/kv/carts/c1"));
+        Variables.Remove("GrainDb__BackupEvery");
+        await ReplaceClusterAsync();
+        await RunAsync(0, "restore", "latest", "--at", before);
+        Assert.Equal("last", await GetAsync("/v1/kv/carts/c1"));
+    }
+
+    [LongFact]
     public async Task While_full_backups_fail_the_chain_goes_on_and_the_status_tells()
     {
         await using var store = await StartStoreAsync(("BackupEvery", "10s"), ("BackupFullEvery", "25s"));

@@ -49,7 +49,10 @@ internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
             ? view.Find(map.Find(map.RoutingKeyOf(key).Span).Id)
             : null;
 
-    /// <summary>The partition with this id; null when there is none in the view.</summary>
+    /// <summary>
+    /// The partition with this id; null when there is none in the view. That of a deleted keyspace stays until its last
+    /// backup has read it.
+    /// </summary>
     public EventualPartition? Find(RangeId partition) => Current()?.Find(partition);
 
     /// <summary>All partitions of which this node holds a replica.</summary>
@@ -106,7 +109,11 @@ internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
         {
             if (
                 snapshot.FindRange(partition) is not { } range
-                || snapshot.FindActive(range.Keyspace) is not { Keyspace: { Family: KeyspaceFamily.Eventual } keyspace }
+                || snapshot.FindKeyspace(range.Keyspace)
+                    is not (
+                        ({ State: KeyspaceState.Active } or { AwaitsBackup: true })
+                        and { Keyspace: { Family: KeyspaceFamily.Eventual } keyspace }
+                    )
             )
                 return null;
             var move = snapshot.FindMove(partition);

@@ -321,11 +321,8 @@ internal sealed class KeyspaceCatalog(
         }
     }
 
-    /// <summary>An eventual keyspace has no moments that a backup could keep.</summary>
     private MetaChange Hide(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace) =>
-        keyspace.Family == KeyspaceFamily.Strong
-        && snapshot.HasBackupSchedule
-        && snapshot.AllNodesKnow(NodeRow.FormatOf050)
+        snapshot.HasBackupSchedule && snapshot.AllNodesKnow(NodeRow.FormatOf050)
             ? MetaChange.Put(keyspace, KeyspaceState.Deleting, deletedAt: clock.Now())
             : MetaChange.Put(keyspace, KeyspaceState.Deleting);
 
