@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using System.Net;
 using GrainDb.Silo.Hosting;
+using GrainDb.Silo.Tests.Servers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -14,11 +14,10 @@ namespace GrainDb.Silo.Tests.Backups;
 /// </summary>
 public sealed class SplitAnswerTests
 {
-    private const string Credentials = """
-        {"AccessKeyId":"TESTKEYID","SecretAccessKey":"secret","Token":"token","Expiration":"2999-01-01T00:00:00Z"}
+    private const string Credentials = $$"""
+        {"AccessKeyId":"{{S3Server.KeyId}}","SecretAccessKey":"{{ServerProcess.Password}}",
+         "Expiration":"2999-01-01T00:00:00Z"}
         """;
-
-    private const string Listing = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -31,19 +30,19 @@ public sealed class SplitAnswerTests
         using var directory = new TemporaryDirectory();
         using var http = new HttpClient { Timeout = Hanging.Limit };
         var url = $"http://127.0.0.1:{TestPorts.Take()}";
-        var asked = new ConcurrentQueue<string>();
-        await using var store = await StartStoreAsync(async context =>
+        var served = 0;
+        await using var store = await S3Server.StartAsync(Effort.FirstSeed);
+        store.Relay.BetweenHalves = ServeAsync;
+        await using var keys = await StartKeysAsync(async context =>
         {
-            asked.Enqueue(context.Request.Path);
-            var answer = context.Request.Path == "/credentials" ? Credentials : Listing;
-            context.Response.ContentLength = answer.Length;
-            foreach (var piece in new[] { answer[..30], answer[30..] })
+            context.Response.ContentLength = Credentials.Length;
+            foreach (var piece in new[] { Credentials[..30], Credentials[30..] })
             {
-                (await http.GetAsync(new Uri($"{url}/v1/kv/default/k"), context.RequestAborted)).Dispose();
+                await ServeAsync();
                 await context.Response.WriteAsync(piece, context.RequestAborted);
             }
         });
-        await using var node = StartNode(directory.Path, url, store.Urls.Single(), isSwitchSet);
+        await using var node = StartNode(directory.Path, url, store.Relay.Endpoint, keys.Urls.Single(), isSwitchSet);
         await node.AnswersAsync($"{url}/v1/keyspaces/default", HttpStatusCode.OK, Token);
 
         http.DefaultRequestHeaders.Add("GrainDb-Timeout", "60s");
@@ -54,12 +53,24 @@ public sealed class SplitAnswerTests
             using var list = await http.GetAsync(new Uri($"{url}/v1/admin/backups"), Token);
 
             Assert.True(list.IsSuccessStatusCode, await list.Content.ReadAsStringAsync(Token));
-            Assert.Equal(["/credentials", .. Enumerable.Repeat("/bucket/", lists)], asked);
+            Assert.InRange(Volatile.Read(ref served), 2 + lists, int.MaxValue);
+        }
+
+        async Task ServeAsync()
+        {
+            (await http.GetAsync(new Uri($"{url}/v1/kv/default/k"), Token)).Dispose();
+            Interlocked.Increment(ref served);
         }
     }
 
-    /// <summary>It inherits no variable and no profile of AWS, so the SDK asks no address but the store's.</summary>
-    private static GrainDbProcess StartNode(string directory, string url, string store, bool isSwitchSet) =>
+    /// <summary>It inherits no variable and no profile of AWS, so the SDK asks only these two addresses.</summary>
+    private static GrainDbProcess StartNode(
+        string directory,
+        string url,
+        string store,
+        string keys,
+        bool isSwitchSet
+    ) =>
         GrainDbProcess.StartThrough(
             [
                 "env",
@@ -67,7 +78,7 @@ public sealed class SplitAnswerTests
                 $"DOTNET_ROOT={Environment.GetEnvironmentVariable("DOTNET_ROOT")}",
                 $"HOME={directory}",
                 "AWS_EC2_METADATA_DISABLED=true",
-                $"AWS_CONTAINER_CREDENTIALS_FULL_URI={store}/credentials",
+                $"AWS_CONTAINER_CREDENTIALS_FULL_URI={keys}/credentials",
                 $"{SocketThreads.Count}=1",
                 .. isSwitchSet ? [$"{SocketThreads.Switch}=1"] : Array.Empty<string>(),
                 GrainDbProcess.Binary,
@@ -80,13 +91,14 @@ public sealed class SplitAnswerTests
             $"--s3-endpoint={store}"
         );
 
-    private static async Task<WebApplication> StartStoreAsync(RequestDelegate answer)
+    /// <summary>Gives the store's keys, as the host of a container does.</summary>
+    private static async Task<WebApplication> StartKeysAsync(RequestDelegate answer)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        var store = builder.Build();
-        store.Run(answer);
-        await store.StartAsync(Token);
-        return store;
+        var server = builder.Build();
+        server.Run(answer);
+        await server.StartAsync(Token);
+        return server;
     }
 }
