@@ -98,12 +98,14 @@ internal static class StateComparison
             yield return pair.With(one, other);
     }
 
-#pragma warning disable MA0024 // It looks for the default comparer, which acts as the ordinal one.
+    /// <summary>The default comparer of strings acts as the ordinal one.</summary>
     private static object? ComparerOf(PropertyInfo property, object collection) =>
-        property.GetValue(collection) is var comparer && ReferenceEquals(comparer, EqualityComparer<string>.Default)
+        property.GetValue(collection) is var comparer
+        && comparer is IEqualityComparer<string?> ofTexts
+        && StringComparer.IsWellKnownOrdinalComparer(ofTexts, out var ignoresCase)
+        && !ignoresCase
             ? StringComparer.Ordinal
             : comparer;
-#pragma warning restore MA0024
 
     private static IEnumerable<Pair> Members(Pair pair, StoredMembers members)
     {

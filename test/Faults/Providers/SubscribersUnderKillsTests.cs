@@ -19,6 +19,9 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
     private const int Streams = 12;
     private const int MostSubscribers = 30;
 
+    /// <summary>Only some of the subscribers that join a flowing stream meet a deliberate error.</summary>
+    private const int JoinsThatShowAnError = 20;
+
     private readonly TemporaryDirectory _data = new();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(40) };
     private readonly List<AppSilo> _silos = [];
@@ -48,11 +51,7 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
     [LongTheory, InlineData("RemembersSubscribers"), InlineData("NeedsNoReceipt")]
     public async Task A_deliberate_error_is_noticed(string error) =>
         Assert.Contains(
-            await RunAsync(
-                _ => Task.Delay(TimeSpan.FromSeconds(20), Token),
-                release: null,
-                $"DeliberateError=GrainDb.{error}"
-            ),
+            await RunAsync(_ => JoinsAsync(JoinsThatShowAnError), release: null, $"DeliberateError=GrainDb.{error}"),
             fault => fault.Contains("has lost", StringComparison.Ordinal)
         );
 #endif
@@ -197,6 +196,8 @@ public sealed class SubscribersUnderKillsTests(ITestOutputHelper output) : IAsyn
             await silo.ReadyAsync();
         }
     }
+
+    private Task JoinsAsync(int count) => UntilAsync(() => Task.FromResult(_subscribers.Count >= Streams + count));
 
     private async Task UpgradeAsync()
     {
