@@ -60,12 +60,14 @@ public sealed class LocalQuery<T> : IAsyncEnumerable<LocalEntry<T>>
 
     /// <summary>Adds a number of all matches in the database. Null adds nothing.</summary>
     /// <exception cref="OverflowException">The sum is too large for a decimal.</exception>
+    /// <exception cref="NotSupportedException">A match has no number that a decimal holds, such as NaN.</exception>
     public Task<decimal> SumAsync<TNumber>(
         Expression<Func<T, TNumber>> number,
         CancellationToken cancellationToken = default
     ) => _run.SumAsync(number, cancellationToken);
 
-    /// <summary>Counts the matches with each value of a member. Null is a key too, if the type allows it.</summary>
+    /// <summary>Counts the matches with each value of a member. Null is a key too.</summary>
+    /// <exception cref="NotSupportedException">A match has null, and the type of the keys does not.</exception>
     public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
         Expression<Func<T, TKey>> key,
         CancellationToken cancellationToken = default

@@ -25,6 +25,13 @@ public sealed class QueryVerbTests(ClusterFixture fixture)
             "application/json"
         );
         await _user.SucceedsAsync("put", "noted/b", """{"max":31}""", "--content-type", "text/plain");
+        await _user.SucceedsAsync(
+            "put",
+            "noted/c",
+            """{"max":31}""",
+            "--content-type",
+            "application/x-www-form-urlencoded"
+        );
 
         var one = await _user.SucceedsAsync(
             "query",
@@ -36,7 +43,7 @@ public sealed class QueryVerbTests(ClusterFixture fixture)
         var none = await _user.SucceedsAsync("query", "noted/", "--count", "--where", "$.max > 30");
 
         Assert.Equal(("1\n", "0\n"), (one.Text, none.Text));
-        Assert.Contains("Passed over 1 value", one.Errors, StringComparison.Ordinal);
+        Assert.Contains("Passed over 2 values", one.Errors, StringComparison.Ordinal);
         Assert.Matches("""noted/a, has "31" at \$\.max.*--column-type""", none.Errors);
     }
 

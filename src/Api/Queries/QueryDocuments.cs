@@ -26,7 +26,9 @@ public sealed record QueryRead(
     [property: Description("The names behind dots ignore case.")] bool? IgnoreCase,
     [property: Description("A $ref stands for the object with that $id.")] bool? Refs,
     [property: Description("For each step but [*]: the value if its owner lacks it.")]
-        IReadOnlyList<JsonElement>? Defaults
+        IReadOnlyList<JsonElement>? Defaults,
+    [property: Description("For each step but [*]: up to 8 stored scalars that count as missing.")]
+        IReadOnlyList<IReadOnlyList<JsonElement>>? Unset
 );
 
 /// <summary>A field without [*], and a direction. Ties follow the key.</summary>
@@ -87,7 +89,7 @@ public sealed record QueryPage(
     [Description("With sum, and without groupBy. Add the pages.")]
     public decimal? Sum { get; init; }
 
-    [Description("With sum: the matches without a number that a decimal can hold.")]
+    [Description("With sum: the matches without a number that a decimal can hold. With read, null adds 0.")]
     public long? Skipped { get; init; }
 
     [Description("The values that a scan left out because they are not JSON; absent if there are none.")]

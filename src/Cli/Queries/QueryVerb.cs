@@ -83,7 +83,13 @@ internal sealed class QueryVerb : KeyspaceVerb
 
         Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
             Keyspace(context)
-                .QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
+                .QueryAsync(
+                    asked.ToBody(),
+                    row => RowScan.ToRow(row, asked.KeysOnly),
+                    isExact: false,
+                    earlier: null,
+                    token
+                );
     }
 
     private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)

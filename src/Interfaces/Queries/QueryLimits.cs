@@ -36,6 +36,9 @@ internal static class QueryLimits
     /// <summary>A default is read for each missing value.</summary>
     public const int MaxDefaultBytes = 1024;
 
+    /// <summary>The scalars that count as missing at one step. Each value there is compared with all.</summary>
+    public const int MaxUnsetValues = 8;
+
     /// <summary>The catalog has all definitions of a keyspace in one row.</summary>
     public const int MaxDefinitionBytes = 16 * 1024;
 

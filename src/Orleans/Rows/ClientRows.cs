@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Client;
+using GrainDb.Client.Http;
 
 namespace GrainDb.Providers.Rows;
 
@@ -135,6 +136,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
                     query,
                     row => new Row(row.ReadKey().ToString(), row.ReadValue(), row.Version!),
                     isExact: false,
+                    QueriesOf040.OfStates,
                     cancellationToken
                 )
         );
@@ -144,12 +146,12 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
             Count = page.Count,
             Index = page.Index,
             Examined = page.Examined,
-            Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))],
+            Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum, each.Skipped))],
         };
     }
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
-        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, cancellationToken));
+        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, isTyped: true, cancellationToken));
 
     public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
         CallAsync(() => client.Keyspace(keyspace).DeleteIndexAsync(name, cancellationToken));

@@ -17,7 +17,7 @@ internal sealed record RowPage(IReadOnlyList<Row> Rows, string Snapshot)
     public long Examined { get; init; }
 
     /// <summary>Of a query that groups or adds. Each value is JSON.</summary>
-    public IReadOnlyList<(string Value, long Count, decimal Sum)> Groups { get; init; } = [];
+    public IReadOnlyList<(string Value, long Count, decimal Sum, long Skipped)> Groups { get; init; } = [];
 }
 
 /// <param name="Keyspace">The keyspace.</param>

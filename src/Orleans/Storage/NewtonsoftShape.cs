@@ -134,7 +134,26 @@ internal sealed class NewtonsoftShape(Type type, JsonSerializerSettings settings
             HasTwin = contract.Properties.Any(each =>
                 each != found && !each.Ignored && name.Equals(each.PropertyName, StringComparison.OrdinalIgnoreCase)
             ),
+            Unset = isRequired || read is null ? [] : [.. UnsetOf(contract, found)],
         };
+    }
+
+    /// <summary>
+    /// The settings that leave a value out also keep a read from setting it. A constructor gets it all the same, and
+    /// gets the default of its type for a missing one.
+    /// </summary>
+    private IEnumerable<object?> UnsetOf(JsonObjectContract contract, JsonProperty member)
+    {
+        var serializer = Serializer;
+        var nulls = member.NullValueHandling ?? contract.ItemNullValueHandling ?? serializer.NullValueHandling;
+        var ignoresDefault =
+            (member.DefaultValueHandling ?? serializer.DefaultValueHandling) == DefaultValueHandling.Ignore;
+        var usual = (IsArgument(contract, member) ? null : member.DefaultValue)
+            ?? Expressions.DefaultOf(member.PropertyType!);
+        if (nulls == NullValueHandling.Ignore || (ignoresDefault && usual is null))
+            yield return null;
+        if (ignoresDefault && usual is not null)
+            yield return usual;
     }
 
     private static bool IsArgument(JsonObjectContract contract, JsonProperty member) =>

@@ -89,7 +89,7 @@ internal sealed class StateQueries(
         {
             Index = page.Index,
             Examined = states.IsJson ? page.Examined : rows.Count,
-            Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, Skipped: 0))],
+            Groups = [.. page.Groups.Select(each => new FoundGroup(each.Value, each.Count, each.Sum, each.Skipped))],
         };
 
         StoredState<TState> ToState(Row row) =>

@@ -147,11 +147,10 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                     .Where(write => !write.IsCheck)
                     .Select(write => new TransactWrite(write.Keyspace, ToChange(write), Increment: null)),
             ],
-            // The key is random, so no other request has it.
-            Idempotency = new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default)
-            {
-                Lifetime = 2 * Node.Timeout,
-            },
+            // The key is random, so no other request has it. Checks alone store nothing, and need none.
+            Idempotency = writes.All(write => write.IsCheck)
+                ? null
+                : new(Guid.NewGuid().ToString("N"), RequestHash: 0, Answer: default) { Lifetime = 2 * Node.Timeout },
         };
         var result = Require(await RunAsync(() => RepeatAsync(request, cancellationToken), cancellationToken));
         return result.Committed ? result.CommitTimestamp.ToString() : null;
@@ -229,7 +228,7 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                     Count = page.Count,
                     Index = page.Index,
                     Examined = page.Examined,
-                    Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum))],
+                    Groups = [.. page.Groups.Select(each => (each.Value, each.Count, each.Sum, each.Skipped))],
                 };
             },
             cancellationToken
@@ -296,12 +295,12 @@ internal sealed class NodeRows(IServiceProvider services, NodeOptions options) :
                 return unknown ?? result;
             if (result.Failure is not { Outcome: not Outcome.Applied } failure)
                 return result;
-            if (failure.Outcome == Outcome.Unknown)
+            if (failure.Outcome == Outcome.Unknown && request.Idempotency is { } stamp)
             {
                 unknown = result;
                 request = request with
                 {
-                    Idempotency = request.Idempotency! with { FollowsUnanswered = true, Lifetime = TimeSpan.Zero },
+                    Idempotency = stamp with { FollowsUnanswered = true, Lifetime = TimeSpan.Zero },
                 };
             }
 

@@ -106,13 +106,20 @@ internal static class Conditions
     /// <summary>One comparison becomes a path with <c>[*]</c>, which an index can have.</summary>
     public static JsonObject Any(StoredPlace list, JsonObject ofElement)
     {
-        var isOfPairs = list.Items.Keys is not null;
         if (
-            isOfPairs
-            || ofElement.ContainsKey("any")
-            || (string?)ofElement["path"] is not { } path
-            || path.Contains("[*]", StringComparison.Ordinal)
+            ofElement["not"] is JsonObject equal
+            && IsComparison(equal)
+            && equal.TryGetPropertyValue("eq", out var value)
         )
+        {
+            ofElement.Remove("not");
+            equal.Remove("eq");
+            equal["ne"] = value;
+            ofElement = equal;
+        }
+
+        var isOfPairs = list.Items.Keys is not null;
+        if (isOfPairs || !IsComparison(ofElement))
         {
             var json = Test(list with { Missing = [] }, "any", ofElement);
             if (isOfPairs)
@@ -120,11 +127,20 @@ internal static class Conditions
             return json;
         }
 
-        ofElement["path"] = $"{list.Path}[*]{path[1..]}";
+        ofElement["path"] = $"{list.Path}[*]{((string)ofElement["path"]!)[1..]}";
         for (var step = 0; step < list.Missing.Length; step++)
+        {
             (ofElement["read"]!["defaults"] as JsonArray)?.Insert(0, item: null);
+            (ofElement["read"]!["unset"] as JsonArray)?.Insert(0, new JsonArray());
+        }
+
         return ofElement;
     }
+
+    /// <summary>Whether it compares a single value.</summary>
+    private static bool IsComparison(JsonObject condition) =>
+        !condition.ContainsKey("any")
+        && ((string?)condition["path"])?.Contains("[*]", StringComparison.Ordinal) == false;
 
     private static bool CanHave(StoredPlace place, object? value) =>
         !place.IsUpper || value is not string text || text.AsSpan().SequenceEqual(text.ToUpperInvariant());

@@ -54,7 +54,7 @@ internal sealed class QueryRun<TItem>(
     }
 
     public async Task<decimal> SumAsync(LambdaExpression number, CancellationToken cancellationToken) =>
-        (await AddPagesAsync(Summing(number), cancellationToken)).Sum(group => group.Sum);
+        SumOf(await AddPagesAsync(Summing(number), cancellationToken), number);
 
     public Task<IReadOnlyDictionary<TKey, long>> CountByAsync<TKey>(
         LambdaExpression key,
@@ -65,7 +65,7 @@ internal sealed class QueryRun<TItem>(
         LambdaExpression key,
         LambdaExpression number,
         CancellationToken cancellationToken
-    ) => GroupAsync<TKey, decimal>(Summing(number), key, groups => groups.Sum(group => group.Sum), cancellationToken);
+    ) => GroupAsync<TKey, decimal>(Summing(number), key, groups => SumOf(groups, number), cancellationToken);
 
     /// <summary>The groups of all pages.</summary>
     /// <exception cref="OverflowException">A sum is too large for a decimal.</exception>
@@ -95,6 +95,31 @@ internal sealed class QueryRun<TItem>(
         }
     }
 
+    private static decimal SumOf(IEnumerable<FoundGroup> groups, LambdaExpression number) =>
+        groups.Sum(group =>
+            group.Skipped == 0
+                ? group.Sum
+                : throw Expressions.Refuse(
+                    number.Body,
+                    "a match has NaN, a text or a number that no decimal holds; leave it out with Where, or add in C#"
+                )
+        );
+
+    private static TKey KeyOf<TKey>(FoundGroup group, StoredPlace place, LambdaExpression key) =>
+        place.Scalars.Read(group.Value) switch
+        {
+            TKey read => read,
+            _ when group.Value != "null" => throw Expressions.Refuse(
+                key.Body,
+                "a match has a value there that cannot be read as this type; leave it out with Where"
+            ),
+            _ when default(TKey) is null => default!,
+            _ => throw Expressions.Refuse(
+                key.Body,
+                $"it is null for a match; cast it to {typeof(TKey).Name}?, or leave that out with Where"
+            ),
+        };
+
     private QueryRun<TItem> Order(QueryText before, LambdaExpression member, bool isDescending) =>
         new(before.ThenBy(StoredPlaces.KeyOf(member, shape).RequireOrder().ToField(), isDescending), shape, read);
 
@@ -104,9 +129,7 @@ internal sealed class QueryRun<TItem>(
             Sum = StoredPlaces.SumOf(number, shape).ToJsonString(),
         };
 
-    /// <summary>
-    /// Two stored values can be read as one key. A value that gives no key of this type is in no group.
-    /// </summary>
+    /// <summary>Two stored values can be read as one key.</summary>
     private async Task<IReadOnlyDictionary<TKey, TFigure>> GroupAsync<TKey, TFigure>(
         QueryText asked,
         LambdaExpression key,
@@ -123,9 +146,7 @@ internal sealed class QueryRun<TItem>(
         var groups = await AddPagesAsync(asked with { GroupBy = place.ToField().ToJsonString() }, cancellationToken);
         return new GroupTable<TKey, TFigure>(
             groups
-                .Select(group => (Key: place.Scalars.Read(group.Value), Group: group))
-                .Where(each => each.Key is TKey || (each.Group.Value == "null" && default(TKey) is null))
-                .GroupBy(each => (TKey)each.Key!, each => each.Group)
+                .GroupBy(group => KeyOf<TKey>(group, place, key))
                 .Select(alike => KeyValuePair.Create(alike.Key, add(alike)))
         );
     }

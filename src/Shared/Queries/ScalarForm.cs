@@ -91,6 +91,7 @@ internal sealed class ScalarForm
     /// <summary>An object can only be compared with null, so any other scalar stands for it.</summary>
     public JsonNode? WriteMissing(object? value) =>
         value is null ? null
+        : value is double.NaN or float.NaN ? "NaN"
         : !HasInfinity && value is double.PositiveInfinity or float.PositiveInfinity ? JsonNode.Parse("1e999")
         : !HasInfinity && value is double.NegativeInfinity or float.NegativeInfinity ? JsonNode.Parse("-1e999")
         : IsScalar && ValueShape.Try(() => WriteOwn(value)) is var json and (null or JsonValue) ? json
@@ -134,6 +135,13 @@ internal sealed class ScalarForm
             .Prepend(written)
             .DistinctBy(json => json?.ToJsonString(), StringComparer.Ordinal);
     }
+
+    /// <summary>The scalars that writers store for a value, whatever the reading. An object has none.</summary>
+    public IEnumerable<JsonNode?> SpellingsOf(object? value, Expression source) =>
+        value is null ? [null]
+        : _type.IsEnum && _type.IsInstanceOfType(value) ? FormsOf(value, source)
+        : ValueShape.Try(() => _shape.Write(value)) is JsonValue written ? [written]
+        : [];
 
     /// <summary>The values that can be stored as texts among numbers, and that lie beyond a bound.</summary>
     public IEnumerable<JsonNode?> TextsBeyond(JsonNode bound, string word, Expression source)

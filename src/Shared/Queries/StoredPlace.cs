@@ -50,6 +50,9 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     /// <summary>What a read makes of an empty collection here. A serializer can fill the initial one.</summary>
     public IEnumerable? Emptied => ReadInOwner?.Invoke(Items.Keys is null ? "[]" : "{}") as IEnumerable;
 
+    /// <summary>For each step of the path: its <see cref="NamedMember.Unset"/>. The list can end early.</summary>
+    private object?[][] Unset { get; init; } = [];
+
     /// <summary>Reads its owner with this JSON here, and returns the value here.</summary>
     private Func<string, object?>? ReadInOwner { get; init; }
 
@@ -79,6 +82,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             blank is null ? OfSubclasses() : Get(blank)
         ) with
         {
+            Unset = [.. Missing.Select((_, before) => Unset.ElementAtOrDefault(before) ?? []), member.Unset],
             ReadInOwner = json => Get(Read($"{{{JsonValue.Create(member.Name).ToJsonString()}:{json}}}")),
         };
 
@@ -227,6 +231,8 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             read["refs"] = true;
         if (Array.Exists(Missing, each => each is not null))
             read["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing));
+        if (WriteUnset() is { } unset)
+            read["unset"] = unset;
         json["read"] = read;
         return json;
     }
@@ -237,10 +243,15 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
     public JsonObject ToIndexField()
     {
         var json = (Reading == Lowercase ? this with { Reading = Caseless } : this).ToPlainField();
+        var read = new JsonObject();
         if (Missing is [{ } only])
             json["default"] = WriteMissing(only);
         else if (Array.Exists(Missing, each => each is not null))
-            json["read"] = new JsonObject { ["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing)) };
+            read["defaults"] = new JsonArray(Array.ConvertAll(Missing, WriteMissing));
+        if (WriteUnset() is { } unset)
+            read["unset"] = unset;
+        if (read.Count > 0)
+            json["read"] = read;
         return json;
     }
 
@@ -274,6 +285,26 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
             ? throw Expressions.Refuse(Source, $"its initial value has more than {MaxDefaultLength} bytes; shorten it")
             : json;
 
+    /// <summary>Null unless a read makes another value of one that is stored. An owner can only be null.</summary>
+    private JsonArray? WriteUnset()
+    {
+        var own = Reading == Counted ? -1 : Missing.Length - 1;
+        JsonArray[] steps =
+        [
+            .. Unset
+                .Zip(Missing, (stored, read) => stored.Where(each => !Equals(each, read)))
+                .Select(
+                    (values, step) =>
+                        new JsonArray([
+                            .. values
+                                .Where(each => each is null || step == own)
+                                .SelectMany(each => Scalars.SpellingsOf(each, Source)),
+                        ])
+                ),
+        ];
+        return Array.Exists(steps, each => each.Count > 0) ? new JsonArray([.. steps]) : null;
+    }
+
     private JsonObject ToPlainField()
     {
         var json = new JsonObject { ["path"] = Path };
@@ -292,6 +323,7 @@ internal sealed record StoredPlace(Expression Source, ValueShape Shape, ValueSha
         new(source, shape, Document)
         {
             Path = Path + step,
+            Unset = Unset,
             Missing = [.. Missing.Select(owner => owner is null ? null : ValueShape.Try(() => get(owner))), lacking],
         };
 

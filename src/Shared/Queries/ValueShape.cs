@@ -94,6 +94,9 @@ internal sealed record NamedMember(string Name, ValueShape Shape, Func<object, o
 {
     /// <summary>Whether the name of another member differs only in case.</summary>
     public bool HasTwin { get; init; }
+
+    /// <summary>The stored values that a read passes over, so that the member keeps its initial value.</summary>
+    public object?[] Unset { get; init; } = [];
 }
 
 /// <summary>The elements of a list, or the values of a dictionary with the type of its keys.</summary>

@@ -4,6 +4,8 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Routing;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
 using GrainDb.Interfaces.Ring;
@@ -164,22 +166,28 @@ public sealed class QueryTests : IAsyncLifetime
         Assert.Equal(("1 -1", "totals"), (Shop.TotalsOf(wide), Text(wide, "index")));
         Assert.Equal("2 3", Shop.TotalsOf(await _shop.QueryAsync($"{Typed},'cursor':'{Text(narrow, "cursor")}'")));
         Assert.Equal("2 1 -1", await _shop.TotalsAsync(cursor));
+    }
 
-        async Task SetFormatAsync(int format)
-        {
-            // A running node would correct its own row.
-            var row = _shop.View.Members.First() with
-            {
-                Name = "old",
-                State = NodeState.Joining,
-                RecordFormat = format,
-            };
-            await _cluster
-                .Service<CatalogCache>(0)
-                .UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
-            for (var node = 0; node < 3; node++)
-                await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
-        }
+    [LongFact]
+    public async Task An_index_with_new_fields_is_restored_neither_by_an_old_node_nor_beside_one()
+    {
+        using var directory = new TestDirectory();
+        var backups = new BackupCluster(_cluster, new(), directory.Path);
+        await _shop.CreateIndexAsync();
+        await backups.BackUpAsync(new("plain"));
+        await _shop.SendAsync($"PUT {_shop.IndexPath}-new", 201, "{'fields':[{'path':'$.total','as':'count'}]}");
+        await backups.BackUpAsync(new("new"));
+
+        await SetFormatAsync(NodeRow.FormatOf040);
+
+        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
+            backups.BeginAsync(new RestoreRequest("new", default, "shop", "copy"))
+        );
+        Assert.Matches("'totals-new'.*0.5.0 on all nodes", refusal.Failure.Detail);
+        await backups.RestoreAsync(new("plain", default, "shop", "copy"));
+        Assert.Equal(("GRAINBK1", "GRAINBK2"), (HeaderOf("plain"), HeaderOf("new")));
+
+        string HeaderOf(string name) => File.ReadAllText(Path.Combine(directory.Path, $"{name}.backup"))[..8];
     }
 
     [LongFact]
@@ -348,11 +356,23 @@ public sealed class QueryTests : IAsyncLifetime
         await _shop.SendAsync($"PUT {_shop.IndexPath}", 201, Shop.Index);
 
         Assert.Equal(3, (await _shop.CountPagesAsync()).Sum());
+        Assert.Equal("10 2 1", await _shop.TotalsAsync());
 
         for (var node = 0; node < 3; node++)
             _cluster.SetFreeBytes(node, null);
         await _shop.UntilReadyAsync();
         Assert.Equal("10 2 1", await _shop.TotalsAsync());
+    }
+
+    private async Task SetFormatAsync(int format)
+    {
+        // A running node would correct its own row.
+        var row = _shop.View.Members.First() with { Name = "old", State = NodeState.Joining, RecordFormat = format };
+        await _cluster
+            .Service<CatalogCache>(0)
+            .UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
+        for (var node = 0; node < 3; node++)
+            await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
     }
 
     private Task UntilAsync(Func<bool> holds) => _cluster.UntilAsync(() => Task.FromResult(holds()));

@@ -2,6 +2,7 @@ using System.Linq.Expressions;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
 using GrainDb.Client;
+using GrainDb.Providers.Rows;
 using GrainDb.Providers.Storage;
 using GrainDb.Server;
 using Microsoft.Extensions.Options;
@@ -21,22 +22,33 @@ public enum Form
 }
 
 /// <summary>Values of one type and form, as keys or as the states of grains. Each is known by its number.</summary>
-internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
+/// <param name="hosts">The silos.</param>
+/// <param name="form">The serializer.</param>
+/// <param name="connection">Of another database than theirs.</param>
+internal sealed class Shelf<T>(Hosts hosts, Form form, string? connection = null) : IAsyncDisposable
 {
     private const string State = "shelf";
 
-    private readonly GrainDbClient _client = new(hosts.Connection);
+    private readonly GrainDbClient _client = new(connection ?? hosts.Connection);
     private readonly string _name = $"q{NewName()}";
     private readonly List<string> _indexes = [];
 
     /// <summary>What reads give.</summary>
     public List<T> Values { get; } = [];
 
+    private string NextKey => $"{_name}{Values.Count:000}";
+
     private bool HasGrains => form is Form.Newtonsoft or Form.SystemJson;
 
     private Way Way => form == Form.Newtonsoft ? Way.Network : Way.OwnNode;
 
-    private StateFormat Format => field ??= new(hosts.NewTable(Way), CreateSerializer());
+    private StateFormat Format =>
+        field ??= new(
+            connection is null
+                ? hosts.NewTable(Way)
+                : new(new ClientRows(_client), "default", NewName(), () => RowTable.DefaultRetention),
+            CreateSerializer()
+        );
 
     private StateQueries States => field ??= new(Format, hosts[Way]);
 
@@ -62,7 +74,11 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
                 continue;
             }
 
-            await LocalOf<TWritten>().PutAsync($"{_name}{Values.Count:000}", value, null, Token);
+            await (
+                form == Form.Reflected
+                    ? (Task)_client.Keyspace<TWritten>("default").PutAsync(NextKey, value, null, Token)
+                    : LocalOf<TWritten>().PutAsync(NextKey, value, null, Token)
+            );
             await ReadBackAsync();
         }
     }
@@ -72,7 +88,7 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         var value = new Blob(Encoding.UTF8.GetBytes(json), "application/json");
         if (!HasGrains)
         {
-            await _client.Keyspace("default").PutAsync($"{_name}{Values.Count:000}", value, cancellationToken: Token);
+            await _client.Keyspace("default").PutAsync(NextKey, value, cancellationToken: Token);
             await ReadBackAsync();
             return;
         }
@@ -82,12 +98,15 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
         await Format.Table.CommitAsync([Format.Table.Put(Format.KeyOf(grain, State), value)], Token);
     }
 
-    public Task IndexAsync(params Expression<Func<T, object?>>[] fields)
+    public Task IndexAsync(params Expression<Func<T, object?>>[] fields) => IndexAsAsync(fields);
+
+    /// <summary>Another class stands for an earlier form of this one.</summary>
+    public Task IndexAsAsync<TIndexed>(params Expression<Func<TIndexed, object?>>[] fields)
     {
         _indexes.Add($"{_name}-{_indexes.Count}");
         return HasGrains
-            ? States.CreateIndexAsync<INoteGrain, T>(_indexes[^1], State, fields, Token)
-            : Local.CreateIndexAsync(_indexes[^1], _name, fields, Token);
+            ? States.CreateIndexAsync<INoteGrain, TIndexed>(_indexes[^1], State, fields, Token)
+            : LocalOf<TIndexed>().CreateIndexAsync(_indexes[^1], _name, fields, Token);
     }
 
     /// <summary>Asserts that a query finds the values for which its lambda holds.</summary>
@@ -121,6 +140,24 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
             Query.OrderBy(first).ThenByDescending(second)
         );
     }
+
+    /// <summary>Asserts the order of one member, and returns whether it came from an index.</summary>
+    public async Task<bool> CheckOrderAsync<TMember>(Expression<Func<T, TMember>> member)
+    {
+        var of = member.Compile();
+        await CheckPagesAsync(
+            Enumerable.Range(0, Values.Count).OrderBy(each => of(Values[each])),
+            Query.OrderBy(member)
+        );
+        return (await Query.OrderBy(member).PageAsync(1, null, Token)).Index is not null;
+    }
+
+    public Task<decimal> SumAsync<TNumber>(Expression<Func<T, TNumber>> number) => Query.SumAsync(number, Token);
+
+    public Task<IReadOnlyDictionary<TKey, decimal>> SumByAsync<TKey, TNumber>(
+        Expression<Func<T, TKey>> key,
+        Expression<Func<T, TNumber>> number
+    ) => Query.SumByAsync(key, number, Token);
 
     public async Task CheckGroupsAsync<TKey>(Expression<Func<T, TKey>> key, Expression<Func<T, decimal?>> number)
     {
@@ -167,7 +204,11 @@ internal sealed class Shelf<T>(Hosts hosts, Form form) : IAsyncDisposable
     }
 
     private async Task ReadBackAsync() =>
-        Values.Add((await Local.GetAsync($"{_name}{Values.Count:000}", cancellationToken: Token))!.Value);
+        Values.Add(
+            form == Form.Reflected
+                ? (await Remote.GetAsync(NextKey, Token))!.Value
+                : (await Local.GetAsync(NextKey, cancellationToken: Token))!.Value
+        );
 
     private LocalKeyspace<TValue> LocalOf<TValue>()
     {

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Collections.ObjectModel;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Newtonsoft.Json.Converters;
 using Xunit;
 
@@ -24,6 +26,10 @@ public sealed class TranslationTests(Hosts hosts)
         await using var shelf = new Shelf<Purchase>(hosts, form);
         await shelf.PutAsync(Enumerable.Range(0, Effort.Of(16, 80)).Select(_ => draw.Next()));
         await shelf.PutAsync(Enumerable.Range(0, Effort.Of(6, 30)).Select(_ => draw.NextEarlier()));
+
+        // This writer also stores the nulls and zeros that a read with Newtonsoft passes over.
+        for (var count = form == Form.Newtonsoft ? Effort.Of(8, 30) : 0; count > 0; count--)
+            await shelf.PutJsonAsync(JsonSerializer.Serialize(draw.Next() with { Created = 1 }));
 
         Assert.Equal(0, await CheckAllAsync());
         Func<Task>[] indexes =
@@ -102,10 +108,11 @@ public sealed class TranslationTests(Hosts hosts)
     {
         await using var shelf = new Shelf<Member>(hosts, form);
         await shelf.PutJsonAsync("""{"Name":"a","Plan":{"Name":"a"},"Tags":["Ada"],"Days":{"Sent":1}}""");
+        await shelf.PutJsonAsync("""{"Name":"b","Plan":{"Name":"a","Seats":1},"IsActive":false}""");
         await shelf.PutAsync(
             new Member
             {
-                Name = "b",
+                Name = "c",
                 Plan = new("a") { Seats = 1 },
                 IsActive = false,
                 Ceiling = 1,
@@ -120,6 +127,61 @@ public sealed class TranslationTests(Hosts hosts)
         await shelf.CheckAsync(each => each.Ceiling > 5);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_stored_default_that_a_read_passes_over_counts_as_the_initial_value(bool isOwnIndex)
+    {
+        await using var shelf = new Shelf<Seat>(hosts, Form.Newtonsoft);
+        foreach (var number in (string[])["0", "0.0", "null", "1", "5", "7"])
+            await shelf.PutJsonAsync($$"""{"Price":{{number}},"Stage":"New","Row":null,"Plan":null,"Tags":null}""");
+        await shelf.PutJsonAsync(
+            """{"Stage":0,"Row":"b","Plan":{"Seats":0},"Line":{"Amount":0},"Offer":{"Price":0}}"""
+        );
+        await (isOwnIndex ? shelf.IndexAsync(each => each.Price) : shelf.IndexAsAsync<Priced>(each => each.Price));
+
+        Assert.Equal([5, 5, 5, 1, 5, 7, 5], shelf.Values.Select(each => each.Price));
+        Assert.True(await shelf.CheckAsync(each => each.Price == 5));
+        Assert.True(await shelf.CheckAsync(each => each.Price < 2));
+        Assert.True(await shelf.CheckOrderAsync(each => each.Price));
+        await shelf.CheckAsync(each => each.Stage == Stage.Sent);
+        await shelf.CheckAsync(each => each.Row == "a");
+        await shelf.CheckAsync(each => each.Plan.Name == "a" && each.Plan.Seats == 5);
+        await shelf.CheckAsync(each => each.Line.Amount == 3);
+        await shelf.CheckAsync(each => each.Offer!.Price == 0, each => each.Offer?.Price == 0);
+        await shelf.CheckAsync(each => each.Tags.Contains("a"));
+        await shelf.CheckGroupsAsync(each => each.Row, each => each.Price);
+    }
+
+    [Theory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
+    public async Task A_sum_or_a_group_leaves_no_match_out(Form form)
+    {
+        await using var shelf = new Shelf<Parcel>(hosts, form);
+        await shelf.PutAsync(new Parcel(1.5, new("a", 2)), new Parcel(null, Line: null), new Parcel(2, new("a", 0)));
+
+        await shelf.CheckGroupsAsync(each => each.Weight, each => (decimal?)each.Weight);
+        Assert.Equal(2, await shelf.SumAsync(each => each.Line!.Amount));
+        await using var lines = new Shelf<Parcel>(hosts, form);
+        await lines.PutAsync(new Parcel(1e300, Line: null));
+        await RefusedAsync("no decimal holds", () => lines.SumAsync(each => each.Weight));
+        await RefusedAsync("no decimal holds", () => lines.SumByAsync(each => each.Line!.Sku, each => each.Weight));
+        await RefusedAsync("cast it to Int32?", () => shelf.SumByAsync(each => each.Line!.Amount, each => each.Weight));
+        Assert.Equal(3, (await shelf.SumByAsync(each => (int?)each.Line!.Amount, each => each.Weight)).Count);
+        Assert.Equal([1e300], (await lines.SumByAsync(each => each.Weight, each => each.Line!.Amount)).Keys);
+        await RefusedAsync("no decimal holds", () => shelf.SumAsync(each => each.Rating));
+        if (form == Form.Newtonsoft)
+        {
+            await shelf.PutAsync(new Parcel(double.NaN, Line: null));
+            await RefusedAsync("no decimal holds", () => shelf.SumAsync(each => each.Weight));
+            Assert.Contains(double.NaN, (await shelf.SumByAsync(each => each.Weight, each => each.Line!.Amount)).Keys);
+        }
+
+        static async Task RefusedAsync(string advice, Func<Task> query) =>
+            Assert.Contains(
+                advice,
+                (await Assert.ThrowsAsync<NotSupportedException>(query)).Message,
+                StringComparison.Ordinal
+            );
+    }
+
     [Theory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft)]
     public async Task Values_of_other_writers_are_found(Form form)
     {
@@ -131,6 +193,16 @@ public sealed class TranslationTests(Hosts hosts)
         await shelf.CheckAsync(p => p.Named == Stage.Packed);
         await shelf.CheckAsync(p => p.Placed > DateTimeOffset.UnixEpoch.AddYears(50));
         await shelf.CheckAsync(p => p.Stock.ContainsKey("Ada") && !p.Stock.ContainsKey("ada"));
+    }
+
+    /// <summary>The exception to the rule, on which released programs rely.</summary>
+    [Theory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft)]
+    public async Task A_computed_member_counts_as_it_was_last_stored(Form form)
+    {
+        await using var shelf = new Shelf<Purchase>(hosts, form);
+        await shelf.PutJsonAsync("""{"paid":true,"isOpen":true}""");
+
+        await shelf.CheckAsync(p => p.IsOpen, p => !p.IsOpen);
     }
 
     [Fact]
@@ -217,6 +289,31 @@ public sealed class TranslationTests(Hosts hosts)
     public sealed class DayConverter : IsoDateTimeConverter
     {
         public DayConverter() => DateTimeFormat = "yyyy-MM-dd";
+    }
+
+    public sealed record Parcel(double? Weight, Position? Line)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
+        public double Rating { get; set; } = double.NaN;
+    }
+
+    public sealed record Priced(decimal Price = 9);
+
+    public sealed class Seat
+    {
+        public decimal Price { get; set; } = 5;
+
+        public Stage Stage { get; set; } = Stage.Sent;
+
+        public string Row { get; set; } = "a";
+
+        public Plan Plan { get; set; } = new("a");
+
+        public Position Line { get; set; } = new("a", 3);
+
+        public Priced? Offer { get; set; }
+
+        public string[] Tags { get; set; } = ["a"];
     }
 
     public sealed class Plan(string name)

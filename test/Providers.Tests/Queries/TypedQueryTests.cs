@@ -53,6 +53,21 @@ public sealed class TypedQueryTests(Hosts hosts) : IDisposable
         await Assert.ThrowsAsync<ArgumentException>(() => remote.DeleteIndexAsync("..", Token));
     }
 
+    [Fact]
+    public async Task The_last_seven_days_have_a_second_page()
+    {
+        var orders = _client.Keyspace<Purchase>("default");
+        await orders.PutAsync($"{_name}a", new(), cancellationToken: Token);
+        await orders.PutAsync($"{_name}b", new(), cancellationToken: Token);
+
+        var second = await PageAsync((await PageAsync(cursor: null)).Cursor);
+
+        Assert.Equal($"{_name}b", Assert.Single(second.Items).Key.ToString());
+
+        Task<Page<Purchase>> PageAsync(string? cursor) =>
+            orders.Query(_name).Where(p => p.Placed > DateTimeOffset.UtcNow.AddDays(-7)).PageAsync(1, cursor, Token);
+    }
+
     [Theory, InlineData(Way.Network, true), InlineData(Way.OwnNode, false)]
     public async Task States_are_found_by_what_a_read_gives(Way way, bool isNewtonsoft)
     {

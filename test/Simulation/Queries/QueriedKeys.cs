@@ -27,9 +27,9 @@ internal sealed class QueriedKeys
     private readonly Random _random;
     private readonly string[][] _fields;
 
-    public QueriedKeys(Random random)
+    public QueriedKeys(Random random, bool drawsUnset = false)
     {
-        (_random, Draw) = (random, new(random));
+        (_random, Draw) = (random, new(random) { DrawsUnset = drawsUnset });
         _fields =
         [
             [Draw.Field(random.Next(2) == 0)],

@@ -115,6 +115,8 @@ internal static class QueryModel
             : step.EndsWith(']')
                 ? ElementsOf(value).ElementAtOrDefault(int.Parse(step[..^1], CultureInfo.InvariantCulture))
             : value.EnumerateObject().LastOrDefault(member => names.Equals(member.Name, step)).Value;
+        if (found.ValueKind != JsonValueKind.Undefined && isTyped && IsUnset(read, depth, found))
+            found = default;
         if (found.ValueKind != JsonValueKind.Undefined || rest.Contains("*]"))
             return Follow(field, found, rest, depth + 1);
         return
@@ -126,6 +128,10 @@ internal static class QueryModel
             : Null,
         ];
     }
+
+    private static bool IsUnset(JsonElement read, int depth, JsonElement found) =>
+        read.TryGetProperty("unset", out var steps)
+        && ElementsOf(steps.EnumerateArray().ElementAtOrDefault(depth)).Any(each => Passes(read, found, "eq", each));
 
     private static JsonElement CountOf(JsonElement value) =>
         value.ValueKind switch

@@ -41,6 +41,9 @@ internal sealed class RandomQueries(Random random)
         random.Next(4, 30)
     );
 
+    /// <summary>Whether typed fields get scalars that count as missing. They would move the named seeds.</summary>
+    public bool DrawsUnset { get; init; }
+
     public T Any<T>(params T[] items) => items[random.Next(items.Length)];
 
     /// <summary>Some are no JSON.</summary>
@@ -71,6 +74,8 @@ internal sealed class RandomQueries(Random random)
     {
         var steps = field.Count(each => each is '.' or '1');
         var defaults = Any("", $",\"defaults\":[{Several(steps, () => Any(ValuesOf(field)))}]");
+        if (DrawsUnset && random.Next(2) == 0)
+            defaults += $",\"unset\":[{Several(steps, () => $"[{Several(3, () => Any("null", Any(_scalars)))}]")}]";
         return field
             + (random.Next(4) == 0 ? $",\"default\":{Any(ValuesOf(field))}" : "")
             + (ignoresCase is { } flag ? $",\"read\":{{\"ignoreCase\":{(flag ? "true" : "false")}{defaults}}}" : "");

@@ -12,9 +12,11 @@ internal sealed class FieldBounds(Field stored, bool isOfValues)
     private bool IsOf040 => stored.Path.Dialect == Dialect.Of040;
 
     /// <summary>Where the index has a missing value under another key than the query gives it.</summary>
-    public static IEnumerable<int> DifferingGaps(Field stored, Field asked) =>
+    public static IEnumerable<Gap> DifferingGaps(Field stored, Field asked) =>
         stored.HasDefault || asked.HasDefault
-            ? stored.Gaps.Where(gap => !stored.KeyOfMissing(gap).SequenceEqual(asked.KeyOfMissing(gap)))
+            ? stored
+                .Gaps.Union(asked.Gaps)
+                .Where(gap => !stored.KeyOfMissing(gap).SequenceEqual(asked.KeyOfMissing(gap)))
             : [];
 
     /// <summary>Null if the condition does not narrow the field.</summary>

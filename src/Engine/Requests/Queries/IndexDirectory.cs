@@ -108,10 +108,8 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
 
     private static MetaChange Add(CatalogSnapshot view, KeyspaceMap map, IndexDefinition index)
     {
-        // Every node reads the definition, and one of 0.4.0 would fail on what is new.
-        var parser = new QueryParser();
-        _ = parser.ReadIndex(index.Fields);
-        if (parser.HasNews && !view.AllNodesKnow(NodeRow.FormatOf050))
+        _ = new QueryParser().ReadIndex(index.Fields); // a new one cannot have the paths that only 0.4.0 took
+        if (QueryParser.IsAfter040(index) && !view.AllNodesKnow(NodeRow.FormatOf050))
             throw Failed(ErrorCode.Unavailable, "these fields need release 0.5.0 on all nodes; upgrade them");
         if (map.Keyspace.IsSystem)
             throw Failed(ErrorCode.Forbidden, $"keyspace '{map.Keyspace.Name}' belongs to the system");

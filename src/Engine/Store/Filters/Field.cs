@@ -21,15 +21,20 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
 
     public bool FollowsRefs => path.Dialect.HasFlag(Dialect.FollowsRefs);
 
-    public bool HasDefault => fallback is not [] || fallbacks is not null;
+    public bool HasDefault => fallback is not [] || fallbacks is not null || path.Unset is not [];
 
-    /// <summary>Each <see cref="Finding.Gap"/> that it can meet.</summary>
-    public IEnumerable<int> Gaps => Enumerable.Range(0, path.Length + 1);
+    /// <summary>Each way in which a document can lack its value.</summary>
+    public IEnumerable<Gap> Gaps =>
+        Enumerable
+            .Range(0, path.Length + 1)
+            .Select(step => new Gap(step, Stored: null))
+            .Concat(path.Unset.SelectMany((scalars, step) => scalars.Select(each => new Gap(step, each))));
 
     public Field In(Dialect dialect, Reading other) => new(path.In(dialect), other, fallback, fallbacks);
 
     /// <summary>As release 0.4.0 knows it: with one default for all steps.</summary>
-    public Field WithOneDefault() => new(path, reading, fallbacks is [.., var last] ? last : fallback, fallbacks: null);
+    public Field WithOneDefault() =>
+        new(path.With(unset: []), reading, fallbacks is [.., var last] ? last : fallback, fallbacks: null);
 
     /// <summary>Whether both read the same of every document that has the value.</summary>
     public bool ReadsLike(Field other) => reading == other.Reading && path.IsSameAs(other.Path);
@@ -61,8 +66,15 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
     public int WriteEntryKey(Document document, Span<byte> key) =>
         WriteKey(path.Find(document, document.Root), QueryLimits.EntryFieldLength, key);
 
-    public byte[] KeyOfMissing(int gap, int maxLength = QueryLimits.EntryFieldLength) =>
-        SortKey.Of(ValueOf(new([], gap)), reading, maxLength);
+    /// <summary>The gap can be that of another field, and have a scalar that this one takes as it is.</summary>
+    public byte[] KeyOfMissing(Gap gap, int maxLength = QueryLimits.EntryFieldLength)
+    {
+        var found =
+            gap.Stored is null || path.IsUnset(gap.Step, gap.Stored) ? new Finding([], gap.Step)
+            : gap.Step == path.Length - 1 && reading != Reading.Count ? new(gap.Stored, path.Length)
+            : new([], path.Length);
+        return SortKey.Of(ValueOf(found), reading, maxLength);
+    }
 
     /// <summary>The elements of an array, or the members of an object; null for any other value.</summary>
     public int? Count(ReadOnlySpan<byte> json)
@@ -89,17 +101,37 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
             WriteScalar(json, fallback);
         }
 
+        if (fallbacks is not null || path.Unset is not [])
+            WriteRead(json);
+        json.WriteEndObject();
+    }
+
+    private void WriteRead(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("read");
         if (fallbacks is not null)
         {
-            json.WriteStartObject("read");
-            json.WriteStartArray("defaults");
-            foreach (var each in fallbacks)
-                WriteScalar(json, each);
+            json.WritePropertyName("defaults");
+            WriteScalars(json, fallbacks);
+        }
+
+        if (path.Unset is not [])
+        {
+            json.WriteStartArray("unset");
+            foreach (var each in path.Unset)
+                WriteScalars(json, each);
             json.WriteEndArray();
-            json.WriteEndObject();
         }
 
         json.WriteEndObject();
+    }
+
+    private static void WriteScalars(Utf8JsonWriter json, byte[][] scalars)
+    {
+        json.WriteStartArray();
+        foreach (var each in scalars)
+            WriteScalar(json, each);
+        json.WriteEndArray();
     }
 
     private static void WriteScalar(Utf8JsonWriter json, byte[] scalar)
@@ -119,6 +151,11 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
         return SortKey.Write(digits[..length], Reading.Value, maxLength, key);
     }
 }
+
+/// <summary>One way in which a document lacks a value.</summary>
+/// <param name="Step">As in <see cref="Finding.Gap"/>.</param>
+/// <param name="Stored">The scalar there that counts as missing; null if nothing is there.</param>
+internal readonly record struct Gap(int Step, byte[]? Stored);
 
 /// <summary>A field of a query's order.</summary>
 internal sealed record Ordering(Field Field, bool IsDescending);

@@ -16,9 +16,9 @@ internal sealed class FieldPath
     /// <summary>The number of steps before <c>[*]</c>; null without it.</summary>
     private readonly int? _star;
 
-    private FieldPath(string text, PathStep[] written, Dialect dialect)
+    private FieldPath(string text, PathStep[] written, Dialect dialect, byte[][][] unset)
     {
-        (Text, _written, Dialect) = (text, written, dialect);
+        (Text, _written, Dialect, Unset) = (text, written, dialect, unset);
         var steps = new List<Step>(written.Length);
         foreach (var step in written)
         {
@@ -41,6 +41,9 @@ internal sealed class FieldPath
 
     public Dialect Dialect { get; }
 
+    /// <summary>For each step, the scalars that count as missing in a typed dialect. The list can end early.</summary>
+    public byte[][][] Unset { get; }
+
     public bool HasStar => _star is not null;
 
     public bool HasQuotes => Array.Exists(_written, step => step.IsQuoted);
@@ -54,12 +57,28 @@ internal sealed class FieldPath
         PathStep[] steps = [.. PathSyntax.Read(text, isStored).Take(QueryLimits.MaxPathSteps + 2)];
         return steps.Count(step => step != PathStep.Star) > QueryLimits.MaxPathSteps
             ? throw new FormatException($"has more than {QueryLimits.MaxPathSteps} steps, which is the limit")
-            : new(text, steps, dialect);
+            : new(text, steps, dialect, unset: []);
     }
 
-    public FieldPath In(Dialect dialect) => new(Text, _written, dialect);
+    public FieldPath In(Dialect dialect) => new(Text, _written, dialect, Unset);
 
-    /// <summary>Whether both find the same in every document.</summary>
+    public FieldPath With(byte[][][] unset) => new(Text, _written, Dialect, unset);
+
+    /// <summary>Whether a deserializer passes over this value of a step, and so keeps the initial one.</summary>
+    public bool IsUnset(int step, ReadOnlySpan<byte> json)
+    {
+        if (step >= Unset.Length || !Dialect.HasFlag(Dialect.Typed))
+            return false;
+        foreach (var scalar in Unset[step])
+        {
+            if (SortKey.AreEqual(scalar, json))
+                return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether both find the same in every document, <see cref="Unset"/> aside.</summary>
     public bool IsSameAs(FieldPath other)
     {
         var isSame = (Dialect, _star, Length) == (other.Dialect, other._star, other.Length);
@@ -99,6 +118,8 @@ internal sealed class FieldPath
                 document.Remember(step, owner, json = Take(step, owner));
             if (json.IsEmpty)
                 return new([], owner.StartsWith(step.Name is null ? (byte)'[' : (byte)'{') ? at : Length);
+            if (IsUnset(at, json))
+                return new([], at);
         }
 
         return new(follows ? document.Resolve(json) : json, Length);

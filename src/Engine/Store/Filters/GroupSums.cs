@@ -85,6 +85,10 @@ internal sealed class GroupSums(Field? groupBy, Field? summed) : Digest
         if (field.Reading == Reading.Count && !found.Json.IsEmpty)
             return field.Count(found.Json);
         var json = field.ValueOf(found);
+
+        // Null adds nothing in C#, so a skipped value tells a typed caller that its sum is incomplete.
+        if (field.Path.Dialect.HasFlag(Dialect.Typed) && (json is [] or [(byte)'n', ..]))
+            return 0;
         return Utf8Parser.TryParse(json, out long whole, out var length) && length == json.Length ? whole
             : decimal.TryParse(json, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
             : null;

@@ -18,7 +18,7 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
 
     private static readonly string[] Connectives = ["and", "or", "not"];
     private static readonly string[] OfField = ["path", "as", "default", "read"];
-    private static readonly string[] OfRead = ["ignoreCase", "refs", "defaults"];
+    private static readonly string[] OfRead = ["ignoreCase", "refs", "defaults", "unset"];
     private static readonly string[] OfAny = ["path", "as", "read", "any"];
     private static readonly string[] OfOrder = [.. OfField, "descending"];
     private static readonly string[] OfCondition = [.. OfField, .. Operators.Keys, "any", .. Connectives];
@@ -33,6 +33,14 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
 
     /// <summary>Reads the fields of a stored index.</summary>
     public static Field[] ReadFields(string json) => new QueryParser(isStored: true).ReadIndex(json);
+
+    /// <summary>Whether a node of 0.4.0 would fail on the fields of an index. Every node reads them.</summary>
+    public static bool IsAfter040(IndexDefinition index)
+    {
+        var parser = new QueryParser(isStored: true);
+        _ = parser.ReadIndex(index.Fields);
+        return parser.HasNews;
+    }
 
     public Condition ReadCondition(byte[]? json) =>
         json is null ? Condition.Always : Read(json, "$.where", part => ReadCondition(part, level: 0));
@@ -177,6 +185,8 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             throw type.Wrong($"can only be \"{string.Join("\" or \"", readings.Keys)}\"");
         var read = members.TryGetValue("read", out var given) ? given.AsObject(OfRead) : null;
         var path = ReadPath(text, read);
+        if (read is not null && read.TryGetValue("unset", out var unset))
+            path = path.With(Array.ConvertAll(unset.AsList(path.Length), ReadUnset));
         HasNews |= read is not null || reading is not (Reading.Value or Reading.Time) || path.HasQuotes;
         return new(
             path,
@@ -204,6 +214,9 @@ internal sealed class QueryParser(Dialect plain = Dialect.None, bool isStored = 
             throw path.Wrong(wrong.Message);
         }
     }
+
+    private byte[][] ReadUnset(QueryPart step) =>
+        Array.ConvertAll(step.AsList(QueryLimits.MaxUnsetValues), each => ReadDefault(each, Reading.Value));
 
     private byte[] ReadDefault(QueryPart part, Reading reading) =>
         part.Raw.Length > QueryLimits.MaxDefaultBytes

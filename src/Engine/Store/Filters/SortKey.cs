@@ -46,6 +46,12 @@ internal static class SortKey
         return key[..Write(json, reading, maxLength, key)];
     }
 
+    /// <summary>Whether a value is this scalar, in any spelling.</summary>
+    public static bool AreEqual(ReadOnlySpan<byte> scalar, ReadOnlySpan<byte> json) =>
+        scalar[0] is (byte)'n' or (byte)'t' or (byte)'f'
+            ? json.SequenceEqual(scalar)
+            : Of(scalar, Reading.Value, int.MaxValue).SequenceEqual(Of(json, Reading.Value, scalar.Length + 1));
+
     /// <summary>Returns the number of written bytes. Like <see cref="JsonWalk"/>, it takes any bytes.</summary>
     public static int Write(ReadOnlySpan<byte> json, Reading reading, int maxLength, Span<byte> key)
     {

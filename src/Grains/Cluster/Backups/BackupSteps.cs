@@ -1,5 +1,6 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Filters;
 using GrainDb.Engine.Jobs;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
@@ -40,6 +41,10 @@ internal sealed class BackupSteps(
             .Select(row => row.Keyspace.Name);
 
     private bool AllKnow050 => snapshot.AllNodesKnow(NodeRow.FormatOf050);
+
+    /// <summary>A node of 0.4.0 would restore such a definition, and then fail on it.</summary>
+    private bool HasIndexAfter040 =>
+        Keyspaces.SelectMany(name => snapshot.FindKeyspace(name)!.Keyspace.Indexes ?? []).Any(QueryParser.IsAfter040);
 
     /// <summary>Describes a keyspace for the manifest.</summary>
     public static BackupPart PartOf(KeyspaceMap map, bool isIncremental, Timestamp historyFrom, BackupExtent blocks) =>
@@ -116,7 +121,8 @@ internal sealed class BackupSteps(
         {
             var own = BackupSchedule.LinkOf(run.Job);
             using var upload = store.BeginUpload(own, expectedBytes);
-            upload.Writer.Needs050 = AllKnow050 && (previous is not null || snapshot.AwaitingBackup.Any());
+            upload.Writer.Needs050 =
+                AllKnow050 && (previous is not null || snapshot.AwaitingBackup.Any() || HasIndexAfter040);
             var parts = new List<BackupPart>();
             foreach (var name in Keyspaces)
                 parts.Add(await SaveOrExplainAsync(run, upload.Writer, name));

@@ -1,6 +1,7 @@
 using System.Text;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Queries;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
 using Xunit;
 
@@ -35,6 +36,36 @@ public sealed class DialectTests
         var condition = new QueryParser().ReadCondition(Bytes(where));
 
         Assert.Equal((true, false), (condition.Holds(Bytes(match)), condition.Holds(Bytes(other))));
+    }
+
+    [Fact]
+    public void A_stored_index_keeps_a_path_that_a_new_one_cannot_have()
+    {
+        var index = new IndexDefinition("i", [], [], """[{"path":"$.tags.*"}]""");
+
+        var entries = new IndexLayout(index).EntriesOf("k"u8, Bytes("{'tags':{'*':true}}"));
+
+        Assert.Equal([IndexLayout.EntryMark, SortKey.True, (byte)'k'], Assert.Single(entries));
+        Assert.False(QueryParser.IsAfter040(index));
+    }
+
+    [Fact]
+    public void An_order_over_several_rules_is_told_of_no_index_that_it_cannot_get()
+    {
+        var keyspace = new KeyspaceDescriptor
+        {
+            Name = "k",
+            Regions = new() { Home = "eu", Rules = [new("o/us", "us")] },
+        };
+
+        Assert.EndsWith("Use a prefix that lies under one.", AdviceFor("o/"), StringComparison.Ordinal);
+        Assert.Contains("PUT", AdviceFor("o/us"), StringComparison.Ordinal);
+
+        string AdviceFor(string prefix) =>
+            ParsedQuery
+                .Of(new("k") { Prefix = Bytes(prefix), OrderBy = Bytes("{'path':'$.a'}") })
+                .NeedsIndex(keyspace)
+                .Detail;
     }
 
     /// <summary>To follow each reference anew would take 2000 to the power of 12 steps.</summary>

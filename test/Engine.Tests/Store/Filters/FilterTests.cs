@@ -21,7 +21,7 @@ public sealed class FilterTests
     public void A_filter_and_each_plan_find_what_the_model_finds_and_in_its_order()
     {
         var byPlan = 0;
-        foreach (var keys in Seeds.Select(random => new QueriedKeys(random)))
+        foreach (var keys in Seeds.Select((random, place) => new QueriedKeys(random, drawsUnset: place % 2 == 1)))
         {
             var documents = Enumerable
                 .Range(10, 30)
@@ -113,6 +113,7 @@ public sealed class FilterTests
     [InlineData("{'path':'$','any':{'path':'$','contains':1}}", "$.where.any.contains must be a string")]
     [InlineData("{'path':'$','any':{'and':[]},'eq':1}", "$.where has the unknown member 'eq'")]
     [InlineData("{'path':'$.a','read':{'defaults':[1,2]},'eq':1}", "$.where.read.defaults has 2")]
+    [InlineData("{'path':'$.a','read':{'unset':[[{}]]},'eq':1}", "$.where.read.unset[0][0] must be")]
     [InlineData("{'path':'$'}", "$.where needs one of eq")]
     [InlineData("{'eq':1}", "$.where needs a path")]
     [InlineData("{'or':[{'path':'$','eq':1},{'path':'$','like':1}]}", "$.where.or[1] has the unknown member 'like'")]

@@ -1,0 +1,127 @@
+using System.Linq.Expressions;
+using System.Text;
+using GrainDb.Client;
+using GrainDb.Providers.Tests.Queries;
+using GrainDb.Silo.Tests.Servers;
+using Xunit;
+
+namespace GrainDb.Providers.Tests.Upgrades;
+
+/// <summary>At a node of the last release, a typed query finds what its lambda finds, or is refused.</summary>
+public sealed class QueriesAtOldNodesTests(Hosts hosts)
+{
+    private const string Refusal = "A node of 0.4.0 cannot";
+
+    [LongTheory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
+    public async Task What_that_release_could_ask_is_answered_and_the_rest_is_refused(Form form)
+    {
+        await using var node = await ReleasedNode.StartAsync();
+        await using var shelf = new Shelf<Purchase>(hosts, form, node.Connection);
+        var draw = new RandomPurchases(new(Effort.FirstSeed));
+        await shelf.PutAsync(Enumerable.Range(0, 40).Select(_ => draw.Next()));
+        await shelf.PutAsync(Enumerable.Range(0, 15).Select(_ => draw.NextEarlier()));
+        int[] totals = [0, 2];
+
+        await shelf.CheckAsync(p => p.Customer == "ada" && !p.IsPaid);
+        await shelf.CheckAsync(p => p.Tries >= 2 || totals.Contains(p.Total));
+        await shelf.CheckAsync(p => p.Placed > DateTimeOffset.UnixEpoch && p.Stage != Stage.Sent && p.Gift != null);
+        await shelf.CheckAsync(p => p.Tags.Contains("ada") || p.Tags.Any(tag => tag != "ad"));
+        if (form == Form.Reflected)
+        {
+            await shelf.CheckAsync(p => p.Gift!.Amount == 0, p => p.Gift?.Amount == 0);
+            await shelf.CheckAsync(p => p.Lines.Any(line => line.Amount < 1) || p.Lines.Any(line => line.Amount != 0));
+        }
+        else if (form == Form.Newtonsoft)
+            await RefusedAsync(() => shelf.CheckAsync(p => p.Gift != null && p.Gift.Amount == 0));
+        await RefusedAsync(() => shelf.CheckAsync(p => p.Lines.Count == 1));
+        await RefusedAsync(() => shelf.CheckGroupsAsync(p => p.Stage, p => p.Total));
+        await RefusedAsync(() => shelf.CheckOrderAsync(p => p.Tries, p => p.Total));
+
+        foreach (var (condition, holds) in draw.Conditions(rounds: 6))
+        {
+            if (await Record.ExceptionAsync(() => shelf.CheckAsync(condition, holds)) is { } failure)
+                Assert.Contains(Refusal, failure.Message, StringComparison.Ordinal);
+        }
+
+        static async Task RefusedAsync(Func<Task> query) =>
+            Assert.Contains(Refusal, (await Assert.ThrowsAnyAsync<Exception>(query)).Message, StringComparison.Ordinal);
+    }
+
+    [LongFact]
+    public async Task The_indexes_of_a_released_program_are_declared_again_and_serve()
+    {
+        await using var node = await ReleasedNode.StartAsync();
+        using var client = new GrainDbClient(node.Connection);
+        var orders = client.Keyspace<Purchase>("default");
+        foreach (var total in Enumerable.Range(1, 5))
+            await orders.PutAsync($"o/{9 - total}", new() { Total = total }, cancellationToken: Token);
+        var released = Encoding.UTF8.GetBytes("""{"prefix":"o/","fields":[{"path":"$.total"}]}""");
+        await orders.BuildIndexAsync("totals", released, isTyped: false, Token);
+
+        await orders.CreateIndexAsync("totals", "o/", [p => p.Total], Token);
+        await orders.CreateIndexAsync("gifts", "o/", [p => p.Gift!.Amount], Token);
+
+        var query = orders.Query("o/").Where(p => p.Total > 1);
+        var first = await query.OrderBy(p => p.Total).PageAsync(2, null, Token);
+        var rest = await query.OrderBy(p => p.Total).PageAsync(9, first.Cursor, Token);
+        Assert.Equal([2, 3, 4, 5], first.Items.Concat(rest.Items).Select(each => each.Value.Total));
+        Assert.Equal("totals", (await query.PageAsync(9, null, Token)).Index);
+        await ConflictsAsync("p/", p => p.Total);
+        await ConflictsAsync("o/", p => p.Tries);
+
+        async Task ConflictsAsync(string prefix, Expression<Func<Purchase, object?>> member) =>
+            Assert.Equal(
+                "index_exists",
+                (
+                    await Assert.ThrowsAsync<GrainDbException>(() =>
+                        orders.CreateIndexAsync("totals", prefix, [member], Token)
+                    )
+                ).Code
+            );
+    }
+
+    [LongFact]
+    public async Task An_index_of_states_is_created_and_serves()
+    {
+        await using var node = await ReleasedNode.StartAsync();
+        await using var shelf = new Shelf<Purchase>(hosts, Form.Newtonsoft, node.Connection);
+        await shelf.PutAsync(new Purchase(), new Purchase { IsPaid = true });
+
+        await shelf.IndexAsync(p => p.IsPaid, p => p.Placed);
+
+        Assert.True(await shelf.CheckAsync(p => !p.IsPaid));
+    }
+
+    private sealed class ReleasedNode : ServerProcess
+    {
+        private const string Variable = "GRAINDB_FAULTS_RELEASE";
+
+        public string Connection => $"{Url};Timeout=60";
+
+        private string Url => $"http://127.0.0.1:{Port}";
+
+        public static async Task<ReleasedNode> StartAsync()
+        {
+            var program = Environment.GetEnvironmentVariable(Variable);
+            Assert.SkipWhen(string.IsNullOrEmpty(program), $"only if {Variable} names the graindb of a release");
+            var node = new ReleasedNode();
+            try
+            {
+                using var http = new HttpClient();
+                await node.StartAsync(
+                    () => http.GetStringAsync(new Uri($"{node.Url}/v1/keyspaces/default"), Token),
+                    program,
+                    "--nodes=1",
+                    $"--data={node.Directory["data"]}",
+                    $"--http={node.Url}"
+                );
+                return node;
+            }
+            catch
+            {
+                await node.DisposeAsync();
+                throw;
+            }
+        }
+    }
+}
