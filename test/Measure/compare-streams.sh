@@ -4,8 +4,9 @@
 #   dotnet build && test/Measure/compare-streams.sh "$(.ci/build-release.sh COMMIT app | tail -n 1)"
 #
 # Each side is one silo with 64 publishers, on one server of one node. Prints the events a second with one stream and
-# with 10 000: medians of ROUNDS (5) rounds of 20 000 events, after WARM (2) rounds. With AWAY=N it prints instead each
-# silo's heap, after each of N times 50 000 events for a subscriber that fails. BASE_PORT (28900).
+# with 10 000 (STREAMS), and the processor time of silo and node for an event: medians of ROUNDS (5) rounds of 20 000
+# events, after WARM (2) rounds. With AWAY=N it prints instead each silo's heap, after each of N times 50 000 events for
+# a subscriber that fails. BASE_PORT (28900).
 # For Linux.
 set -euo pipefail
 
@@ -63,14 +64,20 @@ if [ -n "${AWAY:-}" ]; then
     exit
 fi
 
-for streams in 10000 1; do
+spent() { echo $(($(microseconds "$1") + $(microseconds db))); }
+
+for streams in ${STREAMS:-10000 1}; do
     for round in $(seq $((1 - ${WARM:-2})) "${ROUNDS:-5}"); do
         for side in $(rotated "${round#-}" release today); do
-            ask "$side" "rate?streams=$streams&events=20000" >>"$scratch/$side $streams $((round > 0))"
+            before=$(spent "$side")
+            rate=$(ask "$side" "rate?streams=$streams&events=20000")
+            sleep 1 # the last rows are deleted
+            echo "$rate $((($(spent "$side") - before) / 20000))" >>"$scratch/$side $streams $((round > 0))"
         done
     done
     for side in release today; do
         file="$scratch/$side $streams"
-        echo "$streams streams, $side: $(median "$file 1" 1) ($(xargs <"$file 1"); before: $(xargs <"$file 0"))"
+        echo "$streams streams, $side: $(median "$file 1" 1) a second, $(median "$file 1" 2) µs" \
+            "($(paste -sd , "$file 1"); before: $(paste -sd , "$file 0"))"
     done
 done

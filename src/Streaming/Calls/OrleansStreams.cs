@@ -2,6 +2,7 @@ using System.Collections;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
+using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -18,7 +19,9 @@ internal sealed class OrleansStreams
     private static readonly FieldInfo? RendezvousState = FieldOf("PubSubRendezvousGrain", "_storage");
 
     private readonly IGrainFactory _grains;
-    private readonly Type _consumer = Find(Consumer);
+
+    /// <summary>Orleans would work it out anew for each reference.</summary>
+    private readonly GrainInterfaceType _consumer;
     private readonly Func<object, object?[], Task> _deliver;
     private readonly Func<object, object?[], Task> _fail;
     private readonly PropertyInfo _answer;
@@ -29,9 +32,11 @@ internal sealed class OrleansStreams
         if (Handles is null || RendezvousState is null)
             throw Missing("allStreamObservers or _storage");
         _grains = host.GetRequiredService<IGrainFactory>();
-        var deliver = Find(_consumer, DeliverBatch, typeof(GuidId), typeof(QualifiedStreamId), typeof(IBatchContainer));
+        var consumer = Find(Consumer);
+        _consumer = host.GetRequiredService<GrainInterfaceTypeResolver>().GetGrainInterfaceType(consumer);
+        var deliver = Find(consumer, DeliverBatch, typeof(GuidId), typeof(QualifiedStreamId), typeof(IBatchContainer));
         _deliver = CallOf(deliver);
-        _fail = CallOf(Find(_consumer, "ErrorInStream", typeof(GuidId), typeof(Exception)));
+        _fail = CallOf(Find(consumer, "ErrorInStream", typeof(GuidId), typeof(Exception)));
         _answer = deliver.ReturnType.GetProperty("Result") ?? throw Missing("the answer of DeliverBatch");
         _subscriptions = State.GetProperty("Consumers") ?? throw Missing("Consumers");
 
@@ -119,5 +124,5 @@ internal sealed class OrleansStreams
     private static NotSupportedException Missing(string what) =>
         new($"This version of Orleans lacks {what}, and needs a newer GrainDb.Orleans.Streaming.");
 
-    private object ConsumerOf(GrainId grain) => _grains.GetGrain(grain).AsReference(_consumer);
+    private object ConsumerOf(GrainId grain) => _grains.GetGrain(grain, _consumer);
 }

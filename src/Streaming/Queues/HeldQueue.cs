@@ -15,7 +15,6 @@ internal sealed class HeldQueue
 
     private const int MaxCachedBytes = 16 << 20;
     private const int LoadsAtOnce = 16;
-    private const int ManyStreams = 32;
     private const int ReportedAtOnce = 5;
 
     /// <summary>Orleans takes <c>ab/c</c> and <c>a/bc</c> for equal, but their subscribers differ.</summary>
@@ -112,8 +111,7 @@ internal sealed class HeldQueue
         }
 
         Provider.Metrics.CountRead(Provider.Name, count);
-        var periods = Math.Min(count, _lanes.Count) < ManyStreams ? 1 : 2;
-        var round = Math.Max(1, periods * (long)Provider.Options.GetQueueMsgsTimerPeriod.TotalMilliseconds);
+        var round = Math.Max(1, (long)Provider.Options.GetQueueMsgsTimerPeriod.TotalMilliseconds);
         if (count < QueueReader.RowsReadAhead)
             await Task.Delay(TimeSpan.FromMilliseconds(round - (Environment.TickCount64 % round)), ending);
     }

@@ -35,10 +35,10 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
     private readonly OrleansStreams _orleans;
     private readonly IGrainStorage _storage;
     private readonly CancellationToken _stopping;
-    private readonly SharedRead<Dictionary<string, Row>?> _rows;
+    private readonly SharedRead<Found?> _rows;
     private readonly ReadLimit _singleReads = new(SingleReadsAtOnce);
 
-    /// <summary>Saves only the decoding: an entry counts if a new read has found its version.</summary>
+    /// <summary>An entry counts only if a new check or read has found its version.</summary>
     private readonly Dictionary<string, (string Version, Subscriber[] Subscribers)> _decoded = [];
     private int _decodedSubscribers;
 
@@ -53,9 +53,11 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
         if (
             _storage is GrainDbGrainStorage own
             && own.Format.KeyOf(GrainOf(stream), StateName) is var key
-            && await _rows.JoinAsync(key) is { } rows
+            && await _rows.JoinAsync(key) is var (unchanged, rows)
         )
         {
+            if (unchanged.TryGetValue(key, out var subscribers))
+                return subscribers;
             if (rows.TryGetValue(key, out var row))
                 return StateFormat.IsState(row.Value) ? Decode(own.Format, row) : [];
             if (!own.Migration.IsOn)
@@ -68,11 +70,30 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
     private static GrainId GrainOf(QualifiedStreamId stream) => GrainId.Create("pubsubrendezvous", stream.ToString());
 
     /// <summary>Null after a failure. Each stream then reads alone, so that one range or size stops no other.</summary>
-    private async Task<Dictionary<string, Row>?> TryReadRowsAsync(List<string> keys)
+    /// <remarks>Subscriptions seldom change, and are larger than most events. So it checks versions first.</remarks>
+    private async Task<Found?> TryReadRowsAsync(List<string> keys)
     {
+        var table = ((GrainDbGrainStorage)_storage).Format.Table;
+        var (unchanged, checks) = (new Dictionary<string, Subscriber[]>(StringComparer.Ordinal), new List<RowWrite>());
+        foreach (var key in keys)
+        {
+            if (!_decoded.TryGetValue(key, out var known))
+                continue;
+            unchanged[key] = known.Subscribers;
+            checks.Add(table.Check(key, known.Version));
+        }
+
         try
         {
-            return await ((GrainDbGrainStorage)_storage).Format.Table.GetManyAsync(keys, _stopping);
+            if (checks.Count > 0 && await table.CommitAsync(checks, _stopping) is null)
+                unchanged.Clear();
+            keys.RemoveAll(unchanged.ContainsKey);
+            var rows = keys is [] ? [] : await table.GetManyAsync(keys, _stopping);
+
+            // Else each later check would fail for a state that is gone.
+            foreach (var key in keys.Where(key => !StateFormat.IsState(rows.GetValueOrDefault(key)?.Value)))
+                _decoded.Remove(key);
+            return new(unchanged, rows);
         }
         catch (GrainDbStorageException)
         {
@@ -120,4 +141,7 @@ internal sealed class ExplicitSubscribers<TState> : ExplicitSubscribers
                 .Where(each => !each.IsFaulted)
                 .Select(each => new Subscriber(each.SubscriptionId.Guid, each.Consumer) { Filter = each.FilterData }),
         ];
+
+    /// <summary>What one shared read has found, by key. A key in neither has no row.</summary>
+    private sealed record Found(Dictionary<string, Subscriber[]> Unchanged, Dictionary<string, Row> Rows);
 }

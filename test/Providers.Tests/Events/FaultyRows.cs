@@ -19,6 +19,9 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
     /// <summary>How many rows were read, or written by transactions.</summary>
     public int RowsUsed => _rowsUsed;
 
+    /// <summary>The keys whose values were asked for.</summary>
+    public ConcurrentQueue<string> Gets { get; } = new();
+
     public int? HttpPort => null;
 
     public void LoseAnswer(Func<Task>? meanwhile = null) =>
@@ -40,6 +43,7 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
     public ValueTask<Row?> GetAsync(string keyspace, string key, string? asOf, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _rowsUsed);
+        Gets.Enqueue(key);
         return real.GetAsync(keyspace, key, asOf, cancellationToken);
     }
 
@@ -47,7 +51,12 @@ internal sealed class FaultyRows(IRows real) : IOwnNodeRows
         string keyspace,
         IReadOnlyList<string> keys,
         CancellationToken cancellationToken
-    ) => real.GetManyAsync(keyspace, keys, cancellationToken);
+    )
+    {
+        foreach (var key in keys)
+            Gets.Enqueue(key);
+        return real.GetManyAsync(keyspace, keys, cancellationToken);
+    }
 
     public IAsyncEnumerable<RowPage> ScanAsync(
         string keyspace,

@@ -1,6 +1,8 @@
 using GrainDb.Client;
 using GrainDb.Providers.Batches;
 using GrainDb.Providers.Calls;
+using GrainDb.Providers.Rows;
+using GrainDb.Providers.Tests.Events;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 using Xunit;
@@ -25,6 +27,33 @@ public sealed class ReceiptTests(Hosts hosts)
 
         await stream.AssertHeardAsync(late, TestStream.Numbers(5));
         await stream.DrainedAsync();
+    }
+
+    [LongTheory, InlineData(Way.Network), InlineData(Way.OwnNode)]
+    public async Task Subscriptions_are_loaded_again_only_when_they_have_changed(Way way)
+    {
+        var rows = new FaultyRows(hosts.NewTable(way).Database);
+        await using var host = await RunningHost.StartAsync(
+            hosts.BuildBeside(NewName(), silo =>
+                silo.ConfigureServices(services => services.AddSingleton<IOwnNodeRows>(rows))
+                    .AddGrainDbGrainStorageAsDefault(_ => { })
+                    .AddGrainDbGrainStorage("PubSubStore", _ => { })
+                    .AddTestStreams("events", null)
+            )
+        );
+        var stream = new TestStream(host.Services);
+        var first = await stream.SubscribeAsync();
+        await stream.PublishAsync("a");
+        await stream.AssertHeardAsync(first, "a");
+        rows.Gets.Clear();
+
+        await stream.PublishAsync("b");
+        await stream.AssertHeardAsync(first, "b");
+        Assert.DoesNotContain(rows.Gets, key => key.Contains("pubsubrendezvous", StringComparison.Ordinal));
+
+        var second = await stream.SubscribeAsync();
+        await stream.PublishAsync("c");
+        await stream.AssertHeardAsync(second, "c");
     }
 
     [Theory, InlineData(Way.Network), InlineData(Way.OwnNode)]
