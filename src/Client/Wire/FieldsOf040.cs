@@ -95,7 +95,7 @@ internal sealed class FieldsOf040(bool isOfStates, bool keepsDefaults)
         var matters = Array.ConvertAll(DefaultsOf(comparison), each => Holds(comparison, word, each) != holdsForNull);
         if (!matters.Contains(true))
             return plain;
-        if (matters[..^1].Contains(true))
+        if (Array.IndexOf(matters, true) < matters.Length - 1)
             throw new NotSupportedException($"read {path} where the object before it is missing");
         var test = Plain(comparison, hasDefault: true);
         if (matters is [_])
