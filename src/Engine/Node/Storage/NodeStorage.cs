@@ -281,6 +281,17 @@ internal sealed class NodeStorage
     /// <summary>Deletes everything about a deleted range. Its replica must not be in use.</summary>
     public void ForgetRange(RangeId range)
     {
+        try
+        {
+            // Else a crash would leave half of the files, and the node would report them as damaged.
+            if (FindReplica(range) is { IsOpened: true } entry)
+                RetireReplica(range, entry.Id);
+        }
+        catch (DiskFullException)
+        {
+            // The deletion makes the room.
+        }
+
         DeleteFiles(DirectoryOf(range));
         Unlist(range, () => Manifest.Forget(range));
     }
