@@ -238,10 +238,13 @@ internal sealed class CatalogCache : ICatalog
         );
     }
 
-    /// <summary>A route to the catalog that is stale for a moment is no concern of the callers.</summary>
+    /// <summary>
+    /// A route to the catalog that is stale for a moment is no concern of the callers. Neither is a snapshot of it that
+    /// a jump of the clocks has outdated.
+    /// </summary>
     private static GrainDbException Failed(Failure failure) =>
         new(
-            failure.Code == ErrorCode.RangeMoved
+            failure.Code is ErrorCode.RangeMoved or ErrorCode.SnapshotTooOld
                 ? Failure.NotApplied(ErrorCode.Unavailable, failure.Detail) with
                 {
                     RetryAfter = TimeSpan.FromSeconds(1),
