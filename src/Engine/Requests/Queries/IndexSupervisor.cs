@@ -104,13 +104,7 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
 
                 // The second failure is that of the stored row, and not of one that another indexer has replaced.
                 if (failure.Code is ErrorCode.CursorCompacted or ErrorCode.SnapshotTooOld && indexer.FailedRounds > 1)
-                {
-                    await context.Catalog.UpdateAsync(
-                        view => IndexRows.Rebuild(view, index.Entries, context.Nodes.NewId),
-                        stopping
-                    );
-                    Rebuilding(Logger, index.Definition.Name, index.Keyspace, failure.Detail);
-                }
+                    await RebuildAsync(index, failure.Detail, stopping);
                 else if (indexer.FailedRounds % FailuresPerWarning == 0)
                     Behind(Logger, index.Definition.Name, index.Keyspace, failure.Detail);
             }
@@ -122,6 +116,23 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
         finally
         {
             indexer.End();
+        }
+    }
+
+    private async Task RebuildAsync(CatalogIndex index, string reason, CancellationToken stopping)
+    {
+        try
+        {
+            await context.Catalog.UpdateAsync(
+                view => IndexRows.Rebuild(view, index.Entries, context.Nodes.NewId),
+                stopping
+            );
+            Rebuilding(Logger, index.Definition.Name, index.Keyspace, reason);
+        }
+        catch (GrainDbException exception)
+        {
+            // The catalog is out of reach. The next round fails like the last one, and asks again.
+            Behind(Logger, index.Definition.Name, index.Keyspace, exception.Detail);
         }
     }
 
