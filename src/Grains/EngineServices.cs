@@ -127,7 +127,7 @@ internal static class EngineServices
             Profiler = provider.GetRequiredService<RequestProfiler>(),
             Logs = provider.GetRequiredService<ILoggerFactory>(),
             Taps = provider.GetRequiredService<NodeTaps>(),
-            Bounds = NodeBounds.Default,
+            Bounds = provider.GetService<NodeBounds>() ?? NodeBounds.Default,
             TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),

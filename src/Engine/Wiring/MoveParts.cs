@@ -5,7 +5,7 @@ using GrainDb.Engine.Maintenance;
 
 namespace GrainDb.Engine.Wiring;
 
-/// <summary>The jobs that supervise, move and split a node's ranges.</summary>
+/// <summary>The jobs that supervise, move, split and merge a node's ranges.</summary>
 internal sealed class MoveParts
 {
     public MoveParts(NodeEnvironment host, ReplicaParts replicas, ControlParts control)
@@ -18,6 +18,7 @@ internal sealed class MoveParts
         Splits = new(
             nodes,
             host.Replication,
+            host.Control,
             catalog,
             control.Requests,
             control.SplitRows,
@@ -45,12 +46,14 @@ internal sealed class MoveParts
         );
         var filling = new SplitFilling(nodes, store, leaders, catalog, elections, time, host.Log<SplitFilling>());
         var partitions = new PartitionMoves(catalog, nodes, Room, host.Control, time);
+        var merges = new RangeMerges(nodes, leaders, catalog, elections, host.Control, host.Log<RangeMerges>());
         var balancing = new BalancerOptions(host.Settings.BalanceAfter);
         Jobs =
         [
             new Balancer(nodes, catalog, Sizes, partitions, Rules, elections, balancing, time, host.Log<Balancer>()),
             new StrayReplicas(nodes, store, catalog, time, host.Log<Balancer>()),
             new RangeDemands(nodes, leaders, store, elections, host.Control, time),
+            .. host.Control.MergesRanges ? [merges] : Array.Empty<IJob>(),
         ];
         Loops =
         [

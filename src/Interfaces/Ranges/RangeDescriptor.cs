@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Interfaces.Ranges;
@@ -45,6 +46,18 @@ public sealed record RangeDescriptor(
     /// </summary>
     [Id(9), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public EarlierCopy[]? EarlierCopies { get; init; }
+
+    /// <summary>When a split made <see cref="Start"/> a bound; zero if none did, or that is not known.</summary>
+    [Id(10), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Timestamp SplitAt { get; init; }
+
+    /// <summary>Of a strong range that has taken the intervals of empty ranges; otherwise null.</summary>
+    [Id(11), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RangeGrowth? Growth { get; init; }
+
+    /// <summary>The routing key that places it on the ring. It never changes, so a range that grows stays.</summary>
+    [JsonIgnore]
+    public byte[] RingKey => Growth?.FirstStart ?? Start;
 
     /// <summary>The replicas' nodes in preference order.</summary>
     public IEnumerable<string> Nodes => Replicas.Select(replica => replica.Node);

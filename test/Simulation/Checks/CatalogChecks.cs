@@ -139,6 +139,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
         NoteVoters(range);
         cluster.Expect(
             Newest.IsDeleted(range)
+                || node.Catalog.Current?.IsDeleted(range) == true // it has just read that view
                 || _late.Contains(replica)
                 || node.Machine.HadMissingDirectory
                 || _committed.GetValueOrDefault(range).Voters?.Contains(replica) != true,
@@ -167,7 +168,7 @@ internal sealed class CatalogChecks(SimulatedCluster cluster)
 
     private void CheckUse(RangeDescriptor range)
     {
-        var use = $"{range.Keyspace} {Convert.ToHexString(range.Start)}";
+        var use = $"{range.Keyspace} {Convert.ToHexString(range.RingKey)}";
         cluster.Expect(_uses.TryAdd(range.Id, use) || _uses[range.Id] == use, $"id {range.Id} is used twice");
     }
 }

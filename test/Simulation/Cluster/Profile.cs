@@ -254,6 +254,9 @@ internal sealed record Profile
             Working = TimeSpan.MaxValue,
         };
 
+    /// <summary>Whether empty ranges go. Nodes then collect garbage several times a second.</summary>
+    public bool MergesRanges { get; init; }
+
     /// <summary>Whether nodes drop claims, and choose anchors at random. No promise may depend on either.</summary>
     public bool SpoilsHints { get; init; } = true;
 

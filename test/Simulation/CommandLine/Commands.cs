@@ -18,6 +18,7 @@ using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Control;
 using GrainDb.Simulation.Eventual;
 using GrainDb.Simulation.Leases;
+using GrainDb.Simulation.Merges;
 using GrainDb.Simulation.Queries;
 using GrainDb.Simulation.Requests;
 using GrainDb.Simulation.Transcripts;
@@ -37,7 +38,7 @@ internal static class Commands
                                   [--tiny | --no-tiny] [--histories | --no-histories] [--expiries | --no-expiries]
                GrainDb.Simulation --transcripts FOLDER
                GrainDb.Simulation --large NODES RANGES
-               GrainDb.Simulation (--control | --requests | --leases | --queries)
+               GrainDb.Simulation (--control | --requests | --leases | --queries | --merges)
                                   (--seeds N [--from S] | --seed S [--trace]) [--variant X]
                GrainDb.Simulation --eventual (--seeds N [--from S] [--keep-going] | --seed S [--trace])
                                   [--variant X] [--scenario X] [--policy X] [--tiny | --no-tiny]
@@ -56,6 +57,7 @@ internal static class Commands
           --requests    of clients on such nodes; variants: see RoutingFaults, CoordinatorFaults and ParticipantFaults
           --leases      of many holders of leases; variants: see LeaseFaults
           --queries     of queries and indexes under writers; variants: see IndexFaults
+          --merges      of a sliding window, whose empty ranges go; variants: see MergingFaults
           --eventual    of eventual keyspaces; variants: see EventualFaults, scenarios: see EventualScenario,
                         policies: see ConflictPolicy
           --transactions     every run has clients that work in transactions; --no-transactions: none has
@@ -115,6 +117,7 @@ internal static class Commands
                 "--requests" => (control = RequestRun.One) is not null,
                 "--leases" => (control = (each, trace) => LeaseRun.One(each, trace).Violation) is not null,
                 "--queries" => (control = (each, trace) => QueryRun.One(each, trace).Violation) is not null,
+                "--merges" => (control = (each, trace) => WindowRun.One(each, trace).Violation) is not null,
                 "--eventual" => isEventual = true,
                 "--scenario" when arguments.Contains("--eventual") => Enum.TryParse<EventualScenario>(
                     next,
@@ -167,6 +170,7 @@ internal static class Commands
                     typeof(CoordinatorFaults),
                     typeof(LeaseFaults),
                     typeof(IndexFaults),
+                    typeof(MergingFaults),
                     typeof(ReplicationFaults),
                     typeof(StorageFaults),
                 ]

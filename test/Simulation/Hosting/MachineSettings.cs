@@ -37,9 +37,9 @@ internal sealed class MachineSettings(string name, string region, Profile profil
 
     public long TransitBytes => long.MaxValue;
 
-    public TimeSpan MaintenanceInterval => TimeSpan.FromSeconds(1);
+    public TimeSpan MaintenanceInterval => TimeSpan.FromSeconds(profile.MergesRanges ? 0.25 : 1);
 
-    public TimeSpan ShortestCollectionInterval => TimeSpan.FromSeconds(30);
+    public TimeSpan ShortestCollectionInterval => TimeSpan.FromSeconds(profile.MergesRanges ? 0.25 : 30);
 
     /// <summary>So high that no checkpoint pauses, which would take real time.</summary>
     public long CheckpointBytesPerSecond => 1L << 40;

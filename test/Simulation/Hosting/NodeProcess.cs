@@ -48,7 +48,7 @@ internal sealed class NodeProcess
                 Settings = machine.Settings,
                 Storage = machine.Settings,
                 Replication = profile.Replication,
-                Control = profile.Control,
+                Control = profile.Control with { MergesRanges = profile.MergesRanges },
                 Eventual = profile.Eventual?.Options ?? EventualOptions.Default,
                 Bounds = profile.Bounds with
                 {

@@ -7,7 +7,7 @@ using GrainDb.Simulation.Networks;
 namespace GrainDb.Simulation.Requests;
 
 /// <summary>Breaks things under the clients, also a majority, and mends everything in the end.</summary>
-internal sealed class RequestTroubles(SimulatedCluster cluster)
+internal sealed class RequestTroubles(SimulatedCluster cluster, string keyspace = DataKeyspace.Name)
 {
     private const int Troubles = 10;
 
@@ -56,16 +56,20 @@ internal sealed class RequestTroubles(SimulatedCluster cluster)
     public static void Split(SimulatedCluster cluster, byte[] key) =>
         Splitter.Split(cluster, cluster.Data.Map.Find(key).Id, key);
 
-    private void Split() => Split(cluster, [(byte)('b' + Random.Next(23))]);
+    private void Split()
+    {
+        byte[] key = [(byte)('b' + Random.Next(23))];
+        Splitter.Split(cluster, cluster.Catalog.FindKeyspace(keyspace)!.Find(key).Id, key);
+    }
 
     private void Move()
     {
-        var range = cluster.Any(cluster.Catalog.FindKeyspace(RequestHistory.Keyspace.Name)!.Ranges).Id;
+        var range = cluster.Any(cluster.Catalog.FindKeyspace(keyspace)!.Ranges).Id;
         string[] target = [.. cluster.Names.OrderBy(_ => Random.Next()).Take(3)];
         cluster.Begin(cluster[cluster.Any(cluster.Names)], node =>
             node.Catalog.UpdateAsync(
                 view =>
-                    view.Moves.Any() || view.Splits.Any()
+                    view.Moves.Any() || view.Splits.Any() || view.FindRange(range) is null
                         ? []
                         : OperationRows.RowsOf(view, new(view.FindRange(range)!, target, default), operation: ""),
                 CancellationToken.None

@@ -52,6 +52,7 @@ internal sealed class CatalogSnapshot
         Failovers = [.. rows.Failovers.OrderBy(failover => failover.SwitchedAt)];
         _successions = rows.Successions.ToFrozenDictionary(succession => succession.Range.Id);
         HasReaders = ranges.Exists(range => range.Readers is not null || range.EarlierCopies is not null);
+        LastSeal = ranges.Select(range => range.Growth?.SealedAt ?? default).Aggregate(Timestamp.Zero, Timestamp.Later);
         _dependents = ranges
             .SelectMany(range => range.EarlierCopies ?? [], (range, copy) => (copy.Replica.Id, Range: range))
             .ToLookup(pair => pair.Id, pair => pair.Range);
@@ -237,6 +238,9 @@ internal sealed class CatalogSnapshot
     /// <summary>Whether any range has a reader, from which a forced failover could begin.</summary>
     public bool HasReaders { get; }
 
+    /// <summary>When the last empty range that has gone was sealed; zero if none has.</summary>
+    public Timestamp LastSeal { get; }
+
     /// <summary>The ranges that name a replica as an earlier copy. It must keep their keys.</summary>
     public IEnumerable<RangeDescriptor> FindDependents(Guid replica) => _dependents[replica];
 
@@ -356,6 +360,10 @@ internal sealed class CatalogSnapshot
         && range.Value < Catalog.NextRangeId
         && FindRange(range) is null
         && !Catalog.HasSkipped(range);
+
+    /// <summary>Whether a range has taken an interval since it had a descriptor.</summary>
+    public bool HasGrownSince(RangeDescriptor earlier) =>
+        FindRange(earlier.Id) is { Growth: not null } now && now.Generation > earlier.Generation;
 
     /// <summary>The change that lists a replica which no row names as one that must be deleted.</summary>
     public MetaChange Leave(RangeDescriptor range, ReplicaDescriptor replica)

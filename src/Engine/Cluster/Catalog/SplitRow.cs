@@ -54,7 +54,10 @@ internal sealed record SplitRow(RangeId Range, RangeDescriptor New, ulong Epoch)
             range.End,
             Generation: 1,
             [.. replicas]
-        );
+        )
+        {
+            Growth = range.Growth is { } growth && growth.Covers(key) ? growth with { FirstStart = key } : null,
+        };
         return new SplitRow(range.Id, WithReaders(snapshot, range, part, isLive, newId), epoch.Value);
     }
 

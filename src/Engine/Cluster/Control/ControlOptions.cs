@@ -77,4 +77,7 @@ internal sealed record ControlOptions
 
     /// <summary>How long a job waits for a node's report.</summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>Whether empty ranges go. Only simulations that follow each range to the end turn it off.</summary>
+    public bool MergesRanges { get; init; } = true;
 }

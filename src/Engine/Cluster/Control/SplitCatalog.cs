@@ -38,6 +38,8 @@ internal sealed class SplitCatalog(ICatalog catalog, TimeProvider time)
         {
             if (snapshot.FindSplit(leader.Range) is not { IsDivided: false } split || split.Epoch > leader.Epoch.Value)
                 return [];
+            if (snapshot.HasGrownSince(leader.Descriptor) && !MergingFaults.SplitOutdated)
+                return [];
             claimed = split.ClaimedBy(leader.Configuration.Voters, leader.Epoch, newId);
             return [MetaChange.Put(MetaRows.SplitKey(split.Range), claimed)];
         }

@@ -313,7 +313,7 @@ internal static class PlacementPlanner
             : keyspace.Regions?.RuleFor(range.Start) ?? new HomeRule("", RegionRules.RegionOf(snapshot, map) ?? "");
         string[] nodes = [.. holders.OrderBy(name => isUncut && snapshot.RegionOf(name) != home)];
         return new RuledRange(
-            new RingRange(range.Id, RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start), nodes),
+            new RingRange(range.Id, RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.RingKey), nodes),
             rule
         )
         {

@@ -209,7 +209,7 @@ internal sealed class ReaderPlacement(
             return [];
         return
         [
-            .. ring.GetNodes(RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start), ring.Nodes.Count)
+            .. ring.GetNodes(RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.RingKey), ring.Nodes.Count)
                 .Where(TakesReaders),
         ];
     }

@@ -75,6 +75,8 @@ internal static class SuccessionRows
         )
         {
             EarlierCopies = earlier,
+            SplitAt = range.SplitAt,
+            Growth = range.Growth,
         };
         var move = new MoveRow(successor.Id, row.Failover, target) { Source = [first.Node] };
         return
@@ -88,5 +90,5 @@ internal static class SuccessionRows
 
     /// <summary>All nodes of a ring, in its order for a range.</summary>
     public static IEnumerable<string> InRingOrder(HashRing ring, KeyspaceDescriptor keyspace, RangeDescriptor range) =>
-        ring.GetNodes(RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.Start), ring.Nodes.Count);
+        ring.GetNodes(RingRange.TokenOf(keyspace.Name, keyspace.Partitioning, range.RingKey), ring.Nodes.Count);
 }

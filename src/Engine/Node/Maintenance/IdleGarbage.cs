@@ -1,11 +1,13 @@
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
 
@@ -37,7 +39,7 @@ internal sealed class IdleGarbage(
             return;
         var reached = replica.GetFigures().GcThreshold;
         var erasing = Erasure.NextAfter(reached.IsZero ? clock.Now() : reached);
-        _wakes.Note(range, replica.FindShrinkingThreshold() is { } much && much < erasing ? much : erasing);
+        _wakes.Note(range, new[] { erasing, replica.FindShrinkingThreshold(), FindLastThreshold(replica) }.Min());
     }
 
     /// <summary>Whether a range should stay in memory, because it would forget that it is erasing.</summary>
@@ -69,6 +71,14 @@ internal sealed class IdleGarbage(
         _wakes.Forget(range => snapshot.FindRange(range) is null);
         elections.Demand(due, ElectionReason.Collection);
     }
+
+    /// <summary>The threshold at which a range is empty and may go; null if there is none.</summary>
+    private Timestamp? FindLastThreshold(RangeReplica replica) =>
+        catalog.Current is { } snapshot
+        && MergeRules.FindTaker(snapshot, replica.Range) is { } taker
+        && replica.FindEmptyingThreshold() is { } emptying
+            ? Timestamp.Later(emptying, MergeRules.ThresholdFor(snapshot, taker))
+            : null;
 
     private bool IsRipe(RangeLeader leader) =>
         _wakes.IsRipe(leader.Range, leader.Replica.GetFigures().GcThreshold, garbage.AllowedIn(leader.Descriptor));

@@ -75,8 +75,16 @@ internal sealed class ChangeWalks(Leadership leadership)
     }
 
     /// <summary>Requires the gate.</summary>
-    public Failure? CheckReadable(Timestamp after) =>
-        leadership.Refusal ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after));
+    public Failure? CheckReadable(Timestamp after, ChangeInterval interval) =>
+        CheckReadable(after)
+        ?? (
+            TakenKeys.ThresholdOf(leadership.Descriptor, interval.Start) is var taken && after < taken
+                ? Compacted(after, taken)
+                : null
+        );
+
+    private Failure? CheckReadable(Timestamp after) =>
+        leadership.Refusal ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after, _replica.Store.GcThreshold));
 
     private async ValueTask<Failure?> WalkAsync(
         ChangeInterval interval,
@@ -141,14 +149,14 @@ internal sealed class ChangeWalks(Leadership leadership)
         }
     }
 
-    private Failure Compacted(Timestamp after) =>
+    private static Failure Compacted(Timestamp after, Timestamp threshold) =>
         Failure.NotApplied(
             ErrorCode.CursorCompacted,
-            $"changes after {after} may have been removed (the GC threshold is {_replica.Store.GcThreshold}); "
+            $"changes after {after} may have been removed (the GC threshold is {threshold}); "
                 + "read the keyspace again"
         ) with
         {
-            GcThreshold = _replica.Store.GcThreshold,
+            GcThreshold = threshold,
         };
 
     /// <summary>All changes of an interval of keys and of time, in the order of a feed and without values.</summary>

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Runs;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -62,6 +63,7 @@ public sealed class FollowerReader(
             if (
                 CheckReadable(
                     request.Generation,
+                    request.Key.Span,
                     request.AsOf,
                     request.Consistency,
                     request.Reader,
@@ -102,7 +104,15 @@ public sealed class FollowerReader(
             lock (acceptor.Replica.Gate)
             {
                 if (
-                    CheckReadable(request.Generation, at, request.Consistency, request.Reader, out at, out staleness) is
+                    CheckReadable(
+                        request.Generation,
+                        page.Start,
+                        at,
+                        request.Consistency,
+                        request.Reader,
+                        out at,
+                        out staleness
+                    ) is
                     { } failure
                 )
                     return ScanResult.Failed(failure);
@@ -138,6 +148,7 @@ public sealed class FollowerReader(
     /// </summary>
     private Failure? CheckReadable(
         long generation,
+        ReadOnlySpan<byte> lowest,
         Timestamp asOf,
         ReadConsistency consistency,
         TransactionReader? reader,
@@ -159,6 +170,8 @@ public sealed class FollowerReader(
             : AgeOf(newest, replica.Clock);
         if (generation != descriptor.Generation || replica.Bound?.Generation > generation)
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} has changed its descriptor");
+        if (replica.Seal is not null && !MergingFaults.FollowAfterSeal)
+            return RangeFailures.Sealed(descriptor.Id);
         if (acceptor.IsUnfilled)
             return Failure.NotApplied(ErrorCode.RangeMoved, $"range {descriptor.Id} is being split off");
         if (acceptor.IsRecovering)
@@ -171,6 +184,8 @@ public sealed class FollowerReader(
             return Unavailable("it has not heard from a leader yet");
         if (at > newest)
             return Unavailable($"its state ends at {newest}, before {at}");
+        if (newest < TakenKeys.ThresholdOf(descriptor, lowest))
+            return Unavailable($"its state ends at {newest}, before the range took these keys");
         if (reader is { UncertainUntil.IsZero: false })
             return Unavailable("only the leader knows the latest writes");
         if (consistency.Level == ReadLevel.Linearizable && asOf.IsZero)
@@ -181,7 +196,9 @@ public sealed class FollowerReader(
             return Unavailable(
                 $"its state may be {(staleness is { } old ? $"{old.TotalMilliseconds:0} ms" : "arbitrarily")} old"
             );
-        return replica.Store.CanReadAt(at) ? null : RangeFailures.TooOld(at, replica.Store);
+        return replica.Store.CanReadAt(at)
+            ? TakenKeys.CheckPast(descriptor, lowest, at)
+            : RangeFailures.TooOld(at, replica.Store);
     }
 
     /// <summary>

@@ -29,7 +29,10 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
     // Every snapshot that a transaction reads is recorded here before the answer, and garbage collection stays below
     // it. Guarded by the gate.
-    private readonly ReadProtection _protection = new(leadership.Options.Time);
+    private readonly ReadProtection _protection = new(
+        leadership.Options.Time,
+        leadership.Replica.Options.Capacity.ProtectionScale
+    );
 
     /// <summary>The oldest snapshot that a running transaction may still use; null if there is none.</summary>
     public Timestamp? OldestSnapshot => _protection.Oldest;
@@ -45,7 +48,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         {
             if (IsPending(request.AsOf) || TryChooseSnapshot(request.AsOf, out var at, out _) is not null)
                 return null;
-            if (!BelongsHere(request) || FindWriter(request, at) is not null)
+            if (Check(request, at) is not null || FindWriter(request, at) is not null)
                 return null;
             if (
                 TryGet(request, at, fetched: null, out _) is not { } result
@@ -79,8 +82,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     leadership.Requests.Count(request.Key);
                 if (TryChooseSnapshot(request.AsOf, out var at, out ready, request.Key) is { } failure)
                     return ReadResult.Failed(failure);
-                if (!BelongsHere(request))
-                    return ReadResult.Failed(leadership.Moved());
+                if (Check(request, at) is { } refused)
+                    return ReadResult.Failed(refused);
                 arrived ??= _replica.Clock.Last;
                 if (ready.IsCompleted && FindWriter(request, at) is { } writer)
                 {
@@ -130,6 +133,8 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     return ScanResult.Failed(failure);
                 if (request.Generation != _descriptor.Generation)
                     return ScanResult.Failed(leadership.Moved());
+                if (TakenKeys.CheckPast(_descriptor, page.Start, chosen) is { } tooOld)
+                    return ScanResult.Failed(tooOld);
                 if (arrived.IsZero)
                     arrived = chosen;
                 if (
@@ -220,7 +225,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                     || TransactionFaults.HistoryPastIntent
                 )
                 {
-                    threshold = _replica.Store.GcThreshold;
+                    threshold = ThresholdOf(request.Key.Span);
                     walking = _replica.WalkAsync(all =>
                         all.History(request.Key.Span, upTo, limit + 1, versions, changesOnly: true)
                     );
@@ -273,7 +278,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 leadership.Requests.Count();
                 if (
                     (
-                        TryChooseSnapshot(request.UpTo, out _, out ready) ?? leadership.CheckServing(request.Generation)
+                        TryChooseSnapshot(request.UpTo, out _, out ready)
+                        ?? leadership.CheckServing(request.Generation)
+                        ?? TakenKeys.CheckPast(_descriptor, request.Key, request.UpTo)
                     ) is
                     { } refused
                 )
@@ -286,7 +293,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
                 }
                 else if (isCommitted)
                 {
-                    var threshold = _replica.Store.GcThreshold;
+                    var threshold = ThresholdOf(request.Key);
                     walking = _replica.WalkAsync(
                         versions =>
                         {
@@ -397,8 +404,13 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         };
     }
 
-    private bool BelongsHere(RangeRead request) =>
-        request.Generation == _descriptor.Generation && _descriptor.Contains(request.Key.Span);
+    private Failure? Check(RangeRead request, Timestamp at) =>
+        request.Generation == _descriptor.Generation && _descriptor.Contains(request.Key.Span)
+            ? TakenKeys.CheckPast(_descriptor, request.Key.Span, at)
+            : leadership.Moved();
+
+    private Timestamp ThresholdOf(ReadOnlySpan<byte> lowest) =>
+        Timestamp.Later(_replica.Store.GcThreshold, TakenKeys.ThresholdOf(_descriptor, lowest));
 
     /// <summary>Whether a record at or below a snapshot is still being committed.</summary>
     private bool IsPending(Timestamp asOf) => !asOf.IsZero && proposals.OldestRecord is { } pending && pending <= asOf;
@@ -578,7 +590,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return refused;
         if (!_descriptor.Contains(request.Key.Span))
             return leadership.Moved();
-        var threshold = _replica.Store.GcThreshold;
+        var threshold = ThresholdOf(request.Key.Span);
         if (request.Before.IsZero || request.Before > threshold)
             return null;
         var removed = $"the versions before {request.Before} have been removed";
@@ -595,7 +607,9 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
             return RangeFailures.TooLarge(
                 $"{request.Keys.Length + request.Intervals.Length} reads; the limit is {TransactionLimits.MaxReads}"
             );
-        return _replica.Store.CanReadAt(request.After) ? null : RangeFailures.TooOld(request.After, _replica.Store);
+        return _replica.Store.CanReadAt(request.After)
+            ? TakenKeys.CheckPast(_descriptor, request.Keys, request.Intervals, request.After)
+            : RangeFailures.TooOld(request.After, _replica.Store);
     }
 
     private Failure? FindChanged(RangeRefresh request)

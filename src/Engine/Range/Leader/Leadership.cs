@@ -62,7 +62,7 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     } = Failure.NotApplied(ErrorCode.Unavailable, $"range {options.Descriptor.Id} has no leader yet");
 
     /// <summary>
-    /// Whether the range is about to be split: it prepares no transactions meanwhile. Guarded by the gate.
+    /// Whether the range is about to be split or sealed: it prepares no transactions meanwhile. Guarded by the gate.
     /// </summary>
     public bool IsSplitting { get; set; }
 
@@ -121,9 +121,9 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     {
         if (!IsStopped)
             Refusal =
-                Replica.Bound?.Generation > Descriptor.Generation && !SplittingFaults.ServeOldDescriptor
-                    ? Divided()
-                    : null;
+                Replica.Seal is not null && !MergingFaults.ServeAfterSeal ? RangeFailures.Sealed(Range)
+                : Replica.Bound?.Generation > Descriptor.Generation && !SplittingFaults.ServeOldDescriptor ? Divided()
+                : null;
         (IsStarting, ServesSince) = (false, options.Time.GetTimestamp());
         return Refusal;
     }

@@ -84,7 +84,10 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             return new(ToResult(logged));
         if (proposals.FindAttempt(id, isRepetition) is { } pending)
             return new(proposals.Repeat(pending, pending.IfCommitted));
-        if (memory.MayHaveForgotten(id, isRepetition))
+        if (
+            memory.MayHaveForgotten(id, isRepetition)
+            || (leadership.Descriptor.Growth is { } growth && TakenKeys.MayBeForgotten(growth, request))
+        )
             return new(Unusable($"range {leadership.Range} no longer remembers writes of {id.Issued}"));
 
         // Once such an id is forgotten, the ids of all other nodes would count as forgotten too.

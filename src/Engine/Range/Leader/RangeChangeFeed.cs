@@ -84,7 +84,7 @@ public sealed class RangeChangeFeed
             ChangeWatchers.Watcher? watcher = null;
             Failure? Select()
             {
-                if (Check(request, after) is { } refused)
+                if (Check(request, interval, after) is { } refused)
                     return refused;
                 _askedAt = _time.GetTimestamp();
                 hadNoIntents = _replica.Transactions.Prepared.Oldest is null;
@@ -213,13 +213,13 @@ public sealed class RangeChangeFeed
     /// Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp. Requires the
     /// gate.
     /// </summary>
-    private Failure? Check(RangeChanges request, Timestamp after)
+    private Failure? Check(RangeChanges request, ChangeInterval interval, Timestamp after)
     {
         if (_leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         if (request.MaxChanges < 1 || request.MaxBytes < 1)
             return RangeFailures.Invalid("maxChanges and maxBytes must be at least 1");
-        if (_walks.CheckReadable(after) is { } compacted)
+        if (_walks.CheckReadable(after, interval) is { } compacted)
             return compacted;
         var ahead = request.AtLeast == Timestamp.Max ? after : Timestamp.Later(after, request.AtLeast);
         if (!_replica.Clock.TryReceive(ahead))

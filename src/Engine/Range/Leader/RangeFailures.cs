@@ -1,6 +1,7 @@
 using GrainDb.Engine.Runs;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 
 namespace GrainDb.Engine.Ranges;
 
@@ -20,10 +21,18 @@ internal static class RangeFailures
             RetryAfter = Pause,
         };
 
+    /// <summary>One object, because leaders are asked several times a second.</summary>
+    public static Failure NotBare { get; } = TryAgain(ErrorCode.Unavailable, "the range is in use");
+
+    public static Failure Sealed(RangeId range) =>
+        Failure.NotApplied(ErrorCode.RangeMoved, $"range {range} was empty, and gives its keys to the next one");
+
     /// <summary>The snapshot is too old, so its versions may have been collected. Requires the gate.</summary>
-    public static Failure TooOld(Timestamp at, VersionStore store) =>
-        Failure.NotApplied(ErrorCode.SnapshotTooOld, $"{at} is below the GC threshold {store.GcThreshold}") with
+    public static Failure TooOld(Timestamp at, VersionStore store) => TooOld(at, store.GcThreshold);
+
+    public static Failure TooOld(Timestamp at, Timestamp threshold) =>
+        Failure.NotApplied(ErrorCode.SnapshotTooOld, $"{at} is below the GC threshold {threshold}") with
         {
-            GcThreshold = store.GcThreshold,
+            GcThreshold = threshold,
         };
 }

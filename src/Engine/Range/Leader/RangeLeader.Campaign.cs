@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Replicas;
 
@@ -294,6 +295,8 @@ public sealed partial class RangeLeader
                 this
             );
             log.SetReaders(NamedReaders);
+            if (Descriptor.Growth is { } growth && !MergingFaults.GrowBelowSeal)
+                _replica.Clock.Restore(growth.SealedAt); // other ranges have let its lowest keys be read up to then
             var now = _replica.Clock.Now();
             _leadership.Open(log, now);
             var header = new byte[RangeRecordType.LeaderStartHeaderBytes];

@@ -21,6 +21,9 @@ public sealed partial class RangeLeader
 
     private static readonly TimeSpan SplitRound = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>Tries to propose a leader's last record. Null while it must wait, and after a failure.</summary>
+    private delegate Proposal? LastRecord(out Failure? failure);
+
     /// <summary>
     /// Returns a key that divides the range into halves of about the same size; null if it has fewer than two keys.
     /// Takes some milliseconds per million versions.
@@ -45,23 +48,28 @@ public sealed partial class RangeLeader
             return RangeFailures.Invalid("the key is not inside the range");
         if (await CheckRunsAsync(key.ToArray()) is { } damaged)
             return damaged;
-        Proposal split;
+        var head = new SplitCodec.Head(Descriptor.Generation + 1, key, right, voters);
+        return await EndWithAsync(
+            (out failure) => TryProposeSplit(head, out failure),
+            SplittingFaults.AnswerAfterSplit
+        );
+    }
+
+    /// <summary>
+    /// Prepares no more transactions until the record can be proposed, and ends the leadership when it is committed.
+    /// </summary>
+    /// <param name="propose">Is repeated for up to <see cref="SplitTimeout"/>.</param>
+    /// <param name="goesOn">A deliberate error: the leadership does not end.</param>
+    private async Task<Failure?> EndWithAsync(LastRecord propose, bool goesOn)
+    {
+        Proposal? last;
         try
         {
             var started = _options.Time.GetTimestamp();
-            while (
-                TryProposeSplit(new SplitCodec.Head(Descriptor.Generation + 1, key, right, voters), out var failure)
-                    is var proposal
-            )
+            while ((last = propose(out var failure)) is null)
             {
                 if (failure is not null)
                     return failure;
-                if (proposal is not null)
-                {
-                    split = proposal;
-                    break;
-                }
-
                 if (_options.Time.GetElapsedTime(started) > SplitTimeout)
                     return RangeFailures.TryAgain(
                         ErrorCode.Unavailable,
@@ -76,24 +84,24 @@ public sealed partial class RangeLeader
                 _leadership.IsSplitting = false;
         }
 
-        if (!SplittingFaults.AnswerAfterSplit)
+        if (!goesOn)
         {
-            await SpreadAsync(split);
+            await SpreadAsync(last);
             await HandOverAsync(_options.Node);
         }
 
-        return (await split.Task).Failure;
+        return (await last.Task).Failure;
     }
 
     /// <summary>
-    /// Waits until the split is committed and a quorum knows it. So the new replicas are filled while the next leader
-    /// of this range is elected, and not only after that.
+    /// Waits until the record is committed and a quorum knows it. So the new replicas of a split are filled while the
+    /// next leader of this range is elected, and not only after that.
     /// </summary>
-    private async Task SpreadAsync(Proposal split)
+    private async Task SpreadAsync(Proposal last)
     {
         var log = _leadership.Log!;
-        await Task.WhenAny(split.Task, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
-        if (split.Task.IsCompleted)
+        await Task.WhenAny(last.Task, log.WaitUntilAsync(() => false, _acceptor.Options.DrainTimeout));
+        if (last.Task.IsCompleted)
             await log.ConfirmAsync();
     }
 
@@ -123,32 +131,29 @@ public sealed partial class RangeLeader
                 return null;
             var payload = _proposals.NewPayload();
             SplitCodec.Encode(head, payload);
-            var record = new TransactionalRecord(
-                RangeRecordType.Split,
-                payload.WrittenSpan.ToArray(),
-                TransactionId.None
-            );
-            if (
-                _proposals.Propose(
-                    record.Type,
-                    _replica.Clock.Now(),
-                    record.Payload,
-                    null,
-                    ProposalQueue.Done,
-                    transactional: record
-                )
-                is not { } proposal
-            )
-            {
-                failure = _proposals.RefusalReason();
+            if (ProposeLast(RangeRecordType.Split, payload.WrittenSpan.ToArray(), out failure) is not { } proposal)
                 return null;
-            }
-
             _leadership.HasSplit = true;
             if (!SplittingFaults.AnswerAfterSplit)
                 _leadership.Stop(_leadership.Divided());
             return proposal;
         }
+    }
+
+    /// <summary>Requires the gate.</summary>
+    private Proposal? ProposeLast(byte type, byte[] payload, out Failure? failure)
+    {
+        var record = new TransactionalRecord(type, payload, TransactionId.None);
+        var proposal = _proposals.Propose(
+            type,
+            _replica.Clock.Now(),
+            payload,
+            null,
+            ProposalQueue.Done,
+            transactional: record
+        );
+        failure = proposal is null ? _proposals.RefusalReason() : null;
+        return proposal;
     }
 
     /// <summary>

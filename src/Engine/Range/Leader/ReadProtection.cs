@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Ranges;
 /// below it. A snapshot counts for at least <see cref="Window"/> after its last read, which is the longest life of a
 /// transaction, and for at most twice that time. The owner synchronizes.
 /// </summary>
-internal sealed class ReadProtection(TimeProvider time)
+internal sealed class ReadProtection(TimeProvider time, double scale = 1)
 {
     public static readonly TimeSpan Window = TransactionMemory.LongestLife;
 
@@ -38,7 +38,7 @@ internal sealed class ReadProtection(TimeProvider time)
     private void RemoveOld()
     {
         var now = time.GetTimestamp();
-        var passed = time.GetElapsedTime(_since, now);
+        var passed = time.GetElapsedTime(_since, now) / scale;
         if (passed < Window)
             return;
         _previous = passed < 2 * Window ? _current : null;

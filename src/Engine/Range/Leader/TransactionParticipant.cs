@@ -50,6 +50,9 @@ internal sealed class TransactionParticipant(
         State.Prepared.Count + _ahead.Prepared.Count >= _replica.Options.Capacity.Prepared
         || State.Prepared.Bytes + _ahead.Prepared.Bytes >= _replica.Options.Capacity.PreparedBytes;
 
+    private string BeganBeforeGrowth =>
+        $"range {leadership.Range} has taken the keys of an empty range since the transaction began; try again";
+
     private Failure KeyspaceIsBeingDeleted =>
         Failure.NotApplied(ErrorCode.KeyspaceNotFound, $"the keyspace of range {leadership.Range} is being deleted");
 
@@ -209,7 +212,7 @@ internal sealed class TransactionParticipant(
             return PrepareResult.Failed(KeyspaceIsBeingDeleted);
         if (leadership.IsSplitting)
             return PrepareResult.Failed(
-                RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {leadership.Range} is being split")
+                RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {leadership.Range} is being split or merged")
             );
         if (IsFull)
             return PrepareResult.Failed(
@@ -324,6 +327,8 @@ internal sealed class TransactionParticipant(
         var at = _replica.Clock.Now();
         if (CheckDeadline(work.Deadline, at) is { } late)
             return Committed(TooLate(work, late));
+        if (leadership.Descriptor.Growth is { } growth && TakenKeys.MayBeAborted(growth, work.Transaction, work.Writes))
+            return RangeCommitResult.Failed(TransactionConflicts.Refuse(ConflictReason.Aborted, BeganBeforeGrowth, []));
         if (
             work.Part is not null
             && (found = _evaluation.EvaluatePart(ref work, new(_replica.Store, proposals.Overlay, at), request.Found))
@@ -459,6 +464,11 @@ internal sealed class TransactionParticipant(
             return TransactResult.Failed(TransactionDecisions.Forgotten(request.Transaction));
         if (decisions.CheckNotForgotten(request.Transaction) is { } forgotten)
             return TransactResult.Failed(forgotten);
+        if (
+            leadership.Descriptor.Growth is { } growth
+            && TakenKeys.MayBeAborted(growth, request.Transaction, request.Request.Writes.Select(each => each.Write))
+        )
+            return TransactResult.Failed(Failure.NotApplied(ErrorCode.TransactionExpired, BeganBeforeGrowth));
         return null;
     }
 
@@ -496,9 +506,16 @@ internal sealed class TransactionParticipant(
     {
         if (!TransactionFaults.BelowReadTimestamp && !_replica.Clock.TryReceive(work.ReadTimestamp))
             return RangeFailures.Invalid($"{work.ReadTimestamp} is too far ahead of this node's clock");
-        return _replica.Store.CanReadAt(work.ReadTimestamp)
-            ? null
-            : RangeFailures.TooOld(work.ReadTimestamp, _replica.Store);
+        if (!_replica.Store.CanReadAt(work.ReadTimestamp))
+            return RangeFailures.TooOld(work.ReadTimestamp, _replica.Store);
+        return work.ReadTimestamp < leadership.Descriptor.Growth?.EmptyFrom
+            ? TakenKeys.CheckPast(
+                leadership.Descriptor,
+                work.Writes.Select(write => write.Key).Concat(work.ReadKeys),
+                work.ReadIntervals,
+                work.ReadTimestamp
+            )
+            : null;
     }
 
     /// <summary>

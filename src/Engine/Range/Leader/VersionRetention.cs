@@ -140,7 +140,8 @@ public sealed class VersionRetention
     /// <summary>Whether snapshots or positions may be in use that this leader does not know yet.</summary>
     private bool MayMissSnapshots() =>
         _leadership.Log!.Epoch > FirstEpoch
-        && _leadership.Options.Time.GetElapsedTime(_leadership.ServesSince) < WaitAfterLeaderChange;
+        && _leadership.Options.Time.GetElapsedTime(_leadership.ServesSince)
+            < WaitAfterLeaderChange * _replica.Options.Capacity.ProtectionScale;
 
     /// <summary>
     /// Lowers a threshold below the versions that an undecided intent may create, and to the oldest snapshot that may

@@ -55,6 +55,10 @@ internal sealed class OutcomeMemory(int maxCount)
     /// <summary>Returns the highest commit timestamp; zero if there is none.</summary>
     public Timestamp FindLastCommit() => _outcomes.Values.Aggregate(_removedUpTo, Timestamp.Later);
 
+    /// <summary>Returns when the last of the transactions began, also of those removed early; zero for none.</summary>
+    public Timestamp FindLastBeginning() =>
+        _outcomes.Keys.Select(id => id.Began).Aggregate(ForgottenUpTo, Timestamp.Later);
+
     /// <summary>
     /// Whether a transaction's commit may have been removed early, so that a missing outcome proves nothing. A full
     /// memory from a checkpoint may also have lost outcomes older than its oldest one.

@@ -29,4 +29,10 @@ internal sealed record RangeCapacity
 
     /// <summary>The newest versions, which change feeds read without a walk over all.</summary>
     public int RecentChanges { get; init; } = RecentVersions.MaxVersions;
+
+    /// <summary>
+    /// A factor for the times in which a leader keeps the versions that snapshots may be using: after a transaction's
+    /// read, and after its election.
+    /// </summary>
+    public double ProtectionScale { get; init; } = 1;
 }

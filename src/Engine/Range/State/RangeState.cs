@@ -24,6 +24,9 @@ internal sealed class RangeState(RangeCapacity capacity)
     /// <summary>Where the range ends since it was last split; null if it never was.</summary>
     public RangeBound? Bound { get; private set; }
 
+    /// <summary>Null unless the range has given its interval up.</summary>
+    public RangeSeal? Seal { get; private set; }
+
     /// <summary>Splits whose new range may still need this state, in the order of the log.</summary>
     public Queue<RangeSplit> Splits { get; } = new();
 
@@ -85,6 +88,9 @@ internal sealed class RangeState(RangeCapacity capacity)
                 );
                 (Bound, LastThresholdUse) = (new RangeBound(head.Generation, head.Key), record.Lsn);
                 return true;
+            case RangeRecordType.Seal:
+                Seal = RangeSeal.OfRecord(record.Timestamp, record.Payload);
+                return true;
             case RangeRecordType.Import:
                 Import(new PayloadReader(record.Payload, "import record"));
                 LastThresholdUse = record.Lsn;
@@ -134,7 +140,7 @@ internal sealed class RangeState(RangeCapacity capacity)
     public RangeStateCheckpoint BeginCheckpoint()
     {
         var transactions = Transactions.Capture(); // first: if memory runs out, nobody ends the store's checkpoint
-        return new(Store.HasLayers ? null : Store.Table.BeginCheckpoint(), transactions, Bound);
+        return new(Store.HasLayers ? null : Store.Table.BeginCheckpoint(), transactions, Bound, Seal);
     }
 
     /// <summary>
@@ -144,7 +150,8 @@ internal sealed class RangeState(RangeCapacity capacity)
         new(
             Store.HasLayers ? null : Store.Table.BeginCopy(split.Head.Key.Span, split.GcThreshold),
             split.Transactions,
-            Bound: null
+            Bound: null,
+            Seal: null
         );
 
     /// <summary>Ends a checkpoint, whether it is complete or not.</summary>
@@ -195,6 +202,8 @@ internal sealed class RangeState(RangeCapacity capacity)
 
         if (checkpoint.Bound is { } bound)
             into(bound.Encode());
+        if (checkpoint.Seal is { } seal)
+            into(seal.ToBlock());
     }
 
     /// <summary>Reads the state from a checkpoint; empty without one.</summary>
@@ -224,6 +233,8 @@ internal sealed class RangeState(RangeCapacity capacity)
     {
         if (RangeBound.IsBlock(block))
             Bound = RangeBound.Decode(block);
+        else if (RangeSeal.IsBlock(block))
+            Seal = RangeSeal.OfBlock(block);
         else if (TransactionStateCapture.IsBlock(block))
             TransactionStateCapture.Load(block, Transactions);
         else if (RunManifest.IsBlock(block) && runs is not null)
@@ -237,10 +248,12 @@ internal sealed class RangeState(RangeCapacity capacity)
 /// <param name="Versions">The position in the versions; null if runs have them.</param>
 /// <param name="Transactions">The data about transactions when the checkpoint began.</param>
 /// <param name="Bound">Where the range ended then; null if it was never split.</param>
+/// <param name="Seal">Null unless it was sealed then.</param>
 internal readonly record struct RangeStateCheckpoint(
     MvccCheckpointCursor? Versions,
     TransactionStateCapture Transactions,
-    RangeBound? Bound
+    RangeBound? Bound,
+    RangeSeal? Seal
 );
 
 /// <summary>Takes a block of a checkpoint.</summary>

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Routing;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -69,7 +70,8 @@ internal sealed class TransactionRanges(
             found => router.Leader(range).RefreshAsync(request with { Generation = found.Generation }),
             RequestKind.Read,
             timeout,
-            cancellationToken
+            cancellationToken,
+            ifMissing: snapshot => RefusalOfMissing(snapshot, range, request.After)
         );
 
     public ValueTask<RangeCommitResult> CommitAsync(RangeId range, RangeCommit request, TimeSpan timeout) =>
@@ -90,7 +92,8 @@ internal sealed class TransactionRanges(
             timeout,
             CancellationToken.None,
             request.Work.Transaction,
-            isShared: request.Others.Length > 0
+            isShared: request.Others.Length > 0,
+            snapshot => RangeCommitResult.Failed(RefusalOfMissing(snapshot, range, request.Work.Transaction.Began))
         );
 
     public ValueTask<PrepareResult> PrepareAsync(RangeId range, RangePrepare request, TimeSpan timeout) =>
@@ -111,7 +114,8 @@ internal sealed class TransactionRanges(
             timeout,
             CancellationToken.None,
             request.Work.Transaction,
-            isShared: true
+            isShared: true,
+            snapshot => PrepareResult.Failed(RefusalOfMissing(snapshot, range, request.Work.Transaction.Began))
         );
 
     public async ValueTask<RangeDecision> DecideAsync(RangeId range, RangeDecide request, TimeSpan timeout)
@@ -122,7 +126,11 @@ internal sealed class TransactionRanges(
             RequestKind.Step,
             timeout,
             CancellationToken.None,
-            isShared: true
+            isShared: true,
+            ifMissing: snapshot =>
+                IsMerged(snapshot, range, request.Transaction.Began) && !MayBeForgotten(snapshot, request.Transaction)
+                    ? new RangeDecision { Outcome = Timestamp.Zero }
+                    : RangeDecision.Failed(NoRange)
         );
         return decision.Failure is not null && request.IsPrepared && IsGone(range)
             ? new RangeDecision { Outcome = Timestamp.Zero }
@@ -130,7 +138,7 @@ internal sealed class TransactionRanges(
     }
 
     /// <summary>
-    /// Sends decisions to a range. One that is gone for good, with its keyspace, has nothing left to decide.
+    /// Sends decisions to a range. One that is gone for good has nothing left to decide.
     /// </summary>
     public async ValueTask<Failure?> ResolveAsync(RangeId range, Resolution[] resolutions, TimeSpan timeout)
     {
@@ -146,12 +154,38 @@ internal sealed class TransactionRanges(
     }
 
     /// <summary>
-    /// Whether a range was there, and is gone for good, with its keyspace: numbers are not used twice.
+    /// Whether a range was there, and is gone for good, with its keyspace or empty: numbers are not used twice.
     /// </summary>
     private bool IsGone(RangeId range) =>
         catalog.Current is { } snapshot
         && range.Value < snapshot.Catalog.NextRangeId
         && snapshot.FindSuccessor(range) is null;
+
+    /// <summary>
+    /// Whether an empty range may have committed a transaction, forgotten that, and gone since.
+    /// </summary>
+    public static bool MayBeForgotten(CatalogSnapshot snapshot, TransactionId transaction) =>
+        snapshot.LastSeal > TransactionDeadline.RememberedUntil(transaction);
+
+    /// <summary>
+    /// Whether a range is gone, and remembered no commit of a transaction that began at some time. So it is with an
+    /// empty range. For the ranges of deleted keyspaces, the catalog tells.
+    /// </summary>
+    private static bool IsMerged(CatalogSnapshot snapshot, RangeId range, Timestamp began) =>
+        !snapshot.LastSeal.IsZero
+        && snapshot.IsDeleted(range)
+        && snapshot.FindSuccessor(range) is null
+        && !snapshot.DeletedCommits.MayInclude(began, static _ => true);
+
+    /// <summary>The refusal of work for a range that is missing. After a merge, it is that of a split.</summary>
+    private static Failure RefusalOfMissing(CatalogSnapshot snapshot, RangeId range, Timestamp began) =>
+        IsMerged(snapshot, range, began)
+            ? TransactionConflicts.Refuse(
+                ConflictReason.Split,
+                $"range {range} was empty, and has gone while the transaction was working; try again",
+                []
+            )
+            : NoRange;
 
     private async ValueTask<ScanResult> ScanAsync(RangeDescriptor range, RangeScan request)
     {
@@ -172,7 +206,8 @@ internal sealed class TransactionRanges(
         TimeSpan timeout,
         CancellationToken cancellationToken,
         TransactionId transaction = default,
-        bool isShared = false
+        bool isShared = false,
+        Func<CatalogSnapshot, T>? ifMissing = null
     )
         where T : IFailable<T>? =>
         timeout <= TimeSpan.Zero
@@ -181,7 +216,8 @@ internal sealed class TransactionRanges(
                 kind,
                 snapshot =>
                     fence.CheckTransaction(snapshot, transaction) is { } outdated ? new(T.Failed(outdated))
-                    : route(snapshot) is not { } range ? new(T.Failed(NoRange))
+                    : route(snapshot) is not { } range
+                        ? new(ifMissing is null ? T.Failed(NoRange) : ifMissing(snapshot))
                     : isShared && fence.CheckSharing(snapshot, range) is { } unsure ? new(T.Failed(unsure))
                     : ask(range),
                 timeout,

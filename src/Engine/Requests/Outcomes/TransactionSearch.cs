@@ -271,7 +271,9 @@ internal sealed class TransactionSearch(
     private TransactionView RuleOut(TransactionId transaction, SearchReach reach, string why) =>
         catalog.Current?.DeletedCommits.MayInclude(transaction.Began, reach.Includes) == true
             ? Unknown(transaction, "it may have committed in a keyspace that has been deleted since")
-            : new(transaction, TransactionStatus.Aborted, Timestamp.Zero, why);
+        : catalog.Current is { } snapshot && TransactionRanges.MayBeForgotten(snapshot, transaction)
+            ? Unknown(transaction, "its outcome is no longer stored")
+        : new(transaction, TransactionStatus.Aborted, Timestamp.Zero, why);
 
     private async Task<bool> TryEnterFencesAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -131,6 +131,7 @@ internal sealed class IndexFeed
             view =>
                 view.Indexes.ContainsKey(_index.Entries)
                 && view.FindRange(range.Id) is { } now
+                && now.Start.AsSpan().SequenceEqual(range.Start)
                 && now.End.AsSpan().SequenceEqual(range.End)
                     ? _context
                         .Router.Leader(range.Id)

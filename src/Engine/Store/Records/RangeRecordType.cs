@@ -50,6 +50,11 @@ public static class RangeRecordType
     /// <summary>Versions that no replica can read are given up. Payload: <see cref="GiveUpCodec"/>.</summary>
     public const byte GiveUp = 11;
 
+    /// <summary>
+    /// The range is empty, and serves nothing any more. Payload: its GC threshold (8 bytes, little-endian).
+    /// </summary>
+    public const byte Seal = 12;
+
     /// <summary>The size of a <see cref="LeaderStart"/> payload before its configuration.</summary>
     internal const int LeaderStartHeaderBytes = 8;
 }

@@ -2,6 +2,7 @@ using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Mvcc;
+using GrainDb.Engine.Planning;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Transactions;
 using GrainDb.Grains.Hosting;
@@ -19,11 +20,51 @@ internal sealed class KeyspaceFilling(
     LiveNodes live,
     CopyRoom room,
     CoordinatorContext context,
-    StorageOptions storage
+    StorageOptions storage,
+    NodeOptions node
 )
 {
+    /// <summary>Parts up to this size are read twice without a thought.</summary>
+    private const long SmallBytes = 64 << 20;
+
+    /// <summary>Splits leave halves. With less than this part of a full range on average, many are empty.</summary>
+    private const int SparsePart = 4;
+
     /// <summary>Smaller buffers mean more requests to the store.</summary>
     private long MergeBytes => Math.Clamp(storage.MemoryBudgetBytes / 4, 16 << 20, 256 << 20);
+
+    /// <summary>
+    /// Returns the first keys of the saved ranges, without the splits that would be empty. That costs a download, so
+    /// parts that are large enough to fill their ranges keep all.
+    /// </summary>
+    public async Task<IReadOnlyList<byte[]>> FindStartsAsync(
+        JobRun run,
+        SavedKeyspace saved,
+        KeyspaceDescriptor target,
+        RestorePlan plan
+    )
+    {
+        byte[][] starts = [.. saved.Part.Starts];
+        if (target.Family != KeyspaceFamily.Strong || SystemNames.HasOwnData(target.Name))
+            return starts;
+        var isKept = Array.ConvertAll(starts, start => MergeRules.IsFixedStart(target, start));
+        var splits = isKept.Count(isFixed => !isFixed);
+        if (splits == 0 || BytesOf(saved) / splits > Math.Max(SmallBytes / splits, node.MaxRangeBytes / SparsePart))
+            return starts;
+
+        using var merge = new PartMerge(saved, MergeBytes);
+        await ForEachAsync(run, merge, merge.ReadBetween(FloorOf(saved, target, plan), plan.At), block =>
+        {
+            foreach (var row in block)
+            {
+                var place = Array.BinarySearch(starts, row.Key.ToArray(), RuleCuts.KeyOrder);
+                isKept[place >= 0 ? place : ~place - 1] = true;
+            }
+
+            return Task.CompletedTask;
+        });
+        return [.. starts.Where((_, place) => isKept[place])];
+    }
 
     /// <returns>Whether a version names a lease.</returns>
     public async Task<bool> RunAsync(
@@ -34,9 +75,7 @@ internal sealed class KeyspaceFilling(
         RestoredSagas sagas
     )
     {
-        // A chain has all versions since its full backup, which may be far more than the cluster ever held. A keyspace
-        // without history has its floor at the backup's own moment.
-        var floor = Timestamp.Later(saved.Part.HistoryFrom, plan.At.Add(-map.Keyspace.Retention));
+        var floor = FloorOf(saved, map.Keyspace, plan);
         var (isStrong, hasLeasedKeys) = (map.Keyspace.Family == KeyspaceFamily.Strong, false);
         using var merge = new PartMerge(saved, MergeBytes);
         var blocks = isStrong ? merge.ReadBetween(floor, plan.At) : saved.ReadBlocks();
@@ -58,6 +97,15 @@ internal sealed class KeyspaceFilling(
         await ReserveAsync(run, map, sizes, releases: true);
         return hasLeasedKeys;
     }
+
+    /// <summary>
+    /// The oldest moment that is restored. A chain has all versions since its full backup, which may be far more than
+    /// the cluster ever held. A keyspace without history has its floor at the backup's own moment.
+    /// </summary>
+    private static Timestamp FloorOf(SavedKeyspace saved, KeyspaceDescriptor target, RestorePlan plan) =>
+        Timestamp.Later(saved.Part.HistoryFrom, plan.At.Add(-target.Retention));
+
+    private static long BytesOf(SavedKeyspace saved) => saved.Parts.Sum(each => each.Part.Blocks.Length);
 
     /// <summary>A damaged version can be refused before its block is checked. The error must name the file.</summary>
     private static async Task ForEachAsync(
@@ -117,7 +165,7 @@ internal sealed class KeyspaceFilling(
         IEnumerable<IReadOnlyList<MvccRow>> blocks
     )
     {
-        var (sizes, total) = (new long[map.Ranges.Count], saved.Parts.Sum(each => each.Part.Blocks.Length));
+        var (sizes, total) = (new long[map.Ranges.Count], BytesOf(saved));
         if (total == 0 || await HaveRoomAsync(map, 2 * total))
         {
             Array.Fill(sizes, total / sizes.Length);

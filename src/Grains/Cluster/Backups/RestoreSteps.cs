@@ -84,7 +84,7 @@ internal sealed class RestoreSteps(
         var (filled, withLeasedKeys) = (new List<KeyspaceMap>(), new List<string>());
         foreach (var (saved, target) in plan.Keyspaces)
         {
-            var map = await CreateAsync(run, target, saved.Part.Starts);
+            var map = await CreateAsync(run, target, await filling.FindStartsAsync(run, saved, target, plan));
             if (await filling.RunAsync(run, map, saved, plan, sagas))
                 withLeasedKeys.Add(target.Name);
             filled.Add(map);

@@ -65,7 +65,7 @@ internal sealed partial class ClusterView(
         var range = map.Find(routingKey.Span);
 
         // In hash keyspaces every key has its own position on the ring. Otherwise a key has the position of its range.
-        var place = map.Keyspace.Partitioning == KeyspacePartitioning.Hash ? routingKey.ToArray() : range.Start;
+        var place = map.Keyspace.Partitioning == KeyspacePartitioning.Hash ? routingKey.ToArray() : range.RingKey;
         var token = RingRange.TokenOf(keyspace, map.Keyspace.Partitioning, place);
         var walk = snapshot
             .Rings.GetValueOrDefault(snapshot.RegionOf(range.Replicas[0].Node) ?? node.Region)

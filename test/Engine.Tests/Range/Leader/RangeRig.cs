@@ -32,15 +32,18 @@ internal sealed class RangeRig
 
     private readonly Queue<Action> _flushes = new();
     private readonly IdempotencyBounds _idempotency;
+    private readonly RangeGrowth? _growth;
     private byte _nonce;
 
     public RangeRig(
         FaultyFileSystem disk,
         FakeTimeProvider time,
         RangeCapacity? capacity = null,
-        IdempotencyBounds? idempotency = null
+        IdempotencyBounds? idempotency = null,
+        RangeGrowth? growth = null
     )
     {
+        _growth = growth;
         _idempotency = idempotency ?? IdempotencyBounds.Default;
         Disk = disk;
         Time = time;
@@ -137,7 +140,10 @@ internal sealed class RangeRig
     /// <summary>Of another activation on the same node.</summary>
     public RangeLeaderOptions NewOptions() =>
         new(
-            Descriptor,
+            Descriptor with
+            {
+                Growth = _growth,
+            },
             KeyspacePartitioning.Range,
             "node1",
             "local",
@@ -213,7 +219,7 @@ internal sealed class RangeRig
     }
 
     /// <summary>The process is killed; another one opens what is on the disk.</summary>
-    public RangeRig Restart(FaultyFileSystem disk) => new(disk, Time, Replica.Options.Capacity, _idempotency);
+    public RangeRig Restart(FaultyFileSystem disk) => new(disk, Time, Replica.Options.Capacity, _idempotency, _growth);
 
     /// <summary>The only voter never calls anybody.</summary>
     internal sealed class NoPeers : IReplicaTransport

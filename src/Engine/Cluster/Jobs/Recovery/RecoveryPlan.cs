@@ -118,8 +118,8 @@ internal sealed class RecoveryPlan(
         new StrandedPartitions(snapshot, _replicas, MayReturn).Find(request.Keyspace);
 
     /// <summary>
-    /// The ranges whose replicas may have the keys of one without a source: those that it was split off, and those that
-    /// it succeeds. None of them will serve again.
+    /// The ranges whose replicas may have the keys of one without a source: those that it was split off, those that it
+    /// succeeds, and the next one, to which a lost catalog may have given its interval. None of them will serve again.
     /// </summary>
     public IEnumerable<RangeId> FindAncestors(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
         stranded
@@ -134,6 +134,19 @@ internal sealed class RecoveryPlan(
                 snapshot
                     .Successions.Where(row => snapshot.FindSuccessor(row.Successor)?.Id == range.Id)
                     .Select(row => row.Holder)
+            )
+            .Union(
+                stranded
+                    .Where(each => each.Source is not null)
+                    .Select(each => each.Range)
+                    .Where(other =>
+                        snapshot.Catalog.SkippedFrom is not null
+                        && other.Keyspace == range.Keyspace
+                        && RuleCuts.KeyOrder.Compare(other.Start, range.Start) > 0
+                    )
+                    .OrderBy(other => other.Start, RuleCuts.KeyOrder)
+                    .Take(1)
+                    .Select(other => other.Id)
             );
 
     /// <summary>Whether a live node still leads it. A candidate reports that role too, but no epoch.</summary>

@@ -5,6 +5,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Sagas;
+using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
@@ -23,6 +24,7 @@ namespace GrainDb.Engine.Jobs.Splits;
 internal sealed class RangeSplits(
     INodes nodes,
     ReplicationOptions options,
+    ControlOptions control,
     ICatalog catalog,
     MetaRequests requests,
     SplitCatalog splitRows,
@@ -68,6 +70,8 @@ internal sealed class RangeSplits(
                     nodes.IsUp,
                     nodes.NewId
                 );
+                if (control.MergesRanges)
+                    split = split with { New = split.New with { SplitAt = leader.Replica.Clock.Now() } };
                 var changed = snapshot.Catalog with { NextRangeId = snapshot.Catalog.NextRangeId + 1 };
                 if (
                     await requests.TryChangeAsync(
@@ -144,6 +148,9 @@ internal sealed class RangeSplits(
             throw Failed(ErrorCode.InvalidRequest, $"the key is not inside range {range.Id}");
         if (snapshot.FindSplit(range.Id) is not null || snapshot.FindSplitInto(range.Id) is not null)
             throw Failed(ErrorCode.Unavailable, $"range {range.Id} has just been split; try again in a moment");
+        // The record would name a generation that the range already has, and later leaders would not notice the split.
+        if (snapshot.HasGrownSince(leader.Descriptor) && !MergingFaults.SplitOutdated)
+            throw Failed(ErrorCode.Unavailable, $"range {range.Id} has just grown; try again in a moment");
         if (snapshot.FindMove(range.Id) is { IsReached: false } || !leader.HasSettledVoters)
             throw Failed(ErrorCode.Unavailable, $"range {range.Id} is changing its nodes; try again when it has");
         return range;
