@@ -147,6 +147,8 @@ internal sealed class EventualCoordinator(
 
         if (found is null || found.Configuration.Version < configuration)
             return new() { Refusal = Behind(partition) };
+        if (catalog.Current?.FindActive(found.Keyspace.Name) is null) // its last backup may have read it already
+            return new() { Refusal = Repeatable($"the keyspace of partition {partition} is deleted") };
         if (found.On(nodes.Self) is not { } own)
             return new() { Refusal = Repeatable($"partition {partition} has no replica on node {nodes.Self}") };
         if (await host.FindAsync(partition, own.Id) is { } replica)

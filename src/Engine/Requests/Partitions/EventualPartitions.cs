@@ -95,10 +95,8 @@ internal sealed class EventualPartitions(INodes nodes, ICatalog catalog)
         public IReadOnlyList<EventualPartition> Own =>
             _own ??= [
                 .. snapshot
-                    .KeyspaceRows.Where(row =>
-                        row.State == KeyspaceState.Active && row.Keyspace.Family == KeyspaceFamily.Eventual
-                    )
-                    .SelectMany(row => snapshot.FindKeyspace(row.Keyspace.Name)!.Ranges)
+                    .KeyspaceRows.Where(row => row.Keyspace.Family == KeyspaceFamily.Eventual)
+                    .SelectMany(row => snapshot.FindKeyspace(row.Keyspace.Name)?.Ranges ?? [])
                     .Where(range => range.On(node) is not null || snapshot.FindMove(range.Id) is { Incoming: not null })
                     .Select(range => Find(range.Id))
                     .OfType<EventualPartition>()

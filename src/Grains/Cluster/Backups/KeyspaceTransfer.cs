@@ -197,7 +197,8 @@ internal sealed class KeyspaceTransfer(
         var answers = await QuorumAnswers.CollectAsync(
             requests,
             some =>
-                PartitionPages.IsQuorum(configuration, id =>
+                HasHeardEnough(range, configuration, some.Length)
+                && PartitionPages.IsQuorum(configuration, id =>
                     Array.Exists(some, each => each.Id == id && PartitionDigests.Counts(each.Answer))
                 ),
             time
@@ -233,10 +234,19 @@ internal sealed class KeyspaceTransfer(
         bool AreEnough((Guid Id, StatesPage Page)[] some)
         {
             var counting = some.Where(answer => answer.Page.Counts).Select(answer => answer.Id).ToHashSet();
-            return PartitionPages.IsQuorum(configuration, counting.Contains)
+            return HasHeardEnough(range, configuration, some.Length)
+                && PartitionPages.IsQuorum(configuration, counting.Contains)
                 && needed.TrueForAll(replica => counting.Contains(replica.Id));
         }
     }
+
+    /// <summary>
+    /// No later backup reads a deleted keyspace, and a slow replica may have writes that no other has. So each call
+    /// must have ended, with an answer or by its time limit.
+    /// </summary>
+    private bool HasHeardEnough(RangeDescriptor range, PartitionConfiguration configuration, int endedCalls) =>
+        catalog.Current!.FindKeyspace(range.Keyspace) is not { AwaitsBackup: true }
+        || endedCalls == configuration.All.Count;
 
     /// <summary>
     /// The epoch is 0, because a hidden partition forgets no tombstones. A replica that misses states gets them by
