@@ -31,7 +31,7 @@ internal sealed class QueriesOf040(bool isOfStates)
         }
         catch (NotSupportedException unknown)
         {
-            return Explain(answer, $"A node of 0.4.0 cannot {unknown.Message}: upgrade all nodes first.");
+            return Explain(answer, $"If the node runs 0.4.0, it cannot {unknown.Message}: upgrade all nodes first.");
         }
 
         foreach (var form in forms.Except([query.ToJsonString()], StringComparer.Ordinal))
@@ -42,7 +42,7 @@ internal sealed class QueriesOf040(bool isOfStates)
         }
 
         return query.ContainsKey("cursor")
-            ? Explain(answer, "A node of 0.4.0 cannot continue a query that a later one has begun: start again.")
+            ? Explain(answer, "If the node runs 0.4.0, it cannot continue a query of a later one: start again.")
             : answer;
     }
 

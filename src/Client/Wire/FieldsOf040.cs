@@ -29,7 +29,8 @@ internal sealed class FieldsOf040(bool isOfStates, bool keepsDefaults)
             _ => ComparisonOf(condition),
         };
 
-    public JsonObject OrderOf(JsonObject field) => Plain(field, keepsDefaults);
+    /// <summary>That release would also give the default to the member of null.</summary>
+    public JsonObject OrderOf(JsonObject field) => Plain(field, keepsDefaults && DefaultsOf(field) is [_]);
 
     private static JsonNode?[] DefaultsOf(JsonObject field) => [.. field["read"]!["defaults"]?.AsArray() ?? []];
 

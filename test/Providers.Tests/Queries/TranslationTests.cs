@@ -159,6 +159,9 @@ public sealed class TranslationTests(Hosts hosts)
 
         await shelf.CheckGroupsAsync(each => each.Weight, each => (decimal?)each.Weight);
         Assert.Equal(2, await shelf.SumAsync(each => each.Line!.Amount));
+        await using var lists = new Shelf<Listed>(hosts, form);
+        await lists.PutAsync(new Listed([1, 2]), new Listed(Numbers: null));
+        Assert.Equal(2, await lists.SumAsync(each => each.Numbers!.Count));
         await using var lines = new Shelf<Parcel>(hosts, form);
         await lines.PutAsync(new Parcel(1e300, Line: null));
         await RefusedAsync("no decimal holds", () => lines.SumAsync(each => each.Weight));
@@ -296,6 +299,8 @@ public sealed class TranslationTests(Hosts hosts)
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
         public double Rating { get; set; } = double.NaN;
     }
+
+    public sealed record Listed(List<int>? Numbers);
 
     public sealed record Priced(decimal Price = 9);
 

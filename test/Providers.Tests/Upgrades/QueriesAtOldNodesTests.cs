@@ -10,7 +10,7 @@ namespace GrainDb.Providers.Tests.Upgrades;
 /// <summary>At a node of the last release, a typed query finds what its lambda finds, or is refused.</summary>
 public sealed class QueriesAtOldNodesTests(Hosts hosts)
 {
-    private const string Refusal = "A node of 0.4.0 cannot";
+    private const string Refusal = "runs 0.4.0, it cannot";
 
     [LongTheory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
     public async Task What_that_release_could_ask_is_answered_and_the_rest_is_refused(Form form)

@@ -82,7 +82,7 @@ internal sealed class GroupSums(Field? groupBy, Field? summed) : Digest
 
     private static decimal? NumberOf(Field field, Finding found)
     {
-        if (field.Reading == Reading.Count && !found.Json.IsEmpty)
+        if (field.Reading == Reading.Count && found.Json is not ([] or [(byte)'n', ..]))
             return field.Count(found.Json);
         var json = field.ValueOf(found);
 
