@@ -280,5 +280,23 @@ public sealed class ScriptedServerTests : IAsyncLifetime
         Assert.Contains("line 4 takes the key 'c'", run.Errors, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("ranges", 0)]
+    [InlineData("empty", 1)]
+    public async Task A_recovery_goes_on_with_further_plans_unless_a_range_would_begin_empty(string list, int code)
+    {
+        Answer(
+            "/v1/admin/recover",
+            """{"id":"first","state":"done"}""",
+            $$"""{"plan":"0123456789abcdef","{{list}}":[{"range":7}]}""",
+            """{"id":"second","state":"done"}"""
+        );
+        string[] args = ["recover", "--lost", "b", "--confirm", "000007d0a1b2c3d4"];
+
+        var run = await (code == 0 ? User.SucceedsAsync(args) : User.FailsAsync(code, "would begin empty", args));
+
+        Assert.Equal(code == 0, run.Text.Contains("Operation second", StringComparison.Ordinal));
+    }
+
     private void Answer(string path, params string[] answers) => _answers[path] = new(answers);
 }

@@ -54,6 +54,86 @@ public sealed class RecoveryTests
         Assert.Empty(cluster.World.Failures);
     }
 
+    /// <summary>The second case has no time, so each preview ends after its first hundred ranges.</summary>
+    [Theory]
+    [InlineData(12, 2, 15)]
+    [InlineData(220, 2000, 0)]
+    public void Further_plans_take_the_ranges_that_one_leaves(int ranges, int atOnce, int seconds)
+    {
+        var control = ControlOptions.Default with
+        {
+            ReplacedAtOnce = atOnce,
+            SurveyTime = TimeSpan.FromSeconds(seconds),
+        };
+        using var cluster = new SimulatedCluster(
+            new World(1, Trace.None),
+            Profile.WithFixedRanges(3) with
+            {
+                Control = control,
+            }
+        );
+        cluster.Create(
+            new()
+            {
+                Name = ControlKeys.Keyspace,
+                ReplicationFactor = 2,
+                SplitKeys =
+                [
+                    .. Enumerable
+                        .Range(1, ranges - 1)
+                        .Select(at => new[] { (byte)('a' + (at * 26 / ranges)), (byte)at }),
+                ],
+            }
+        );
+        var keys = new ControlKeys(cluster);
+        keys.Write(30);
+        var lost = cluster.Names.MaxBy(node => keys.Ranges.Count(range => range.On(node) is not null))!;
+        var stranded = keys.Ranges.Count(range => range.On(lost) is not null);
+        cluster.Kill(lost);
+        cluster.Wait(MemberTable.DeclaredDeadAfter * 3);
+
+        var (request, previews) = (new RecoveryRequest([lost], ControlKeys.Keyspace), new List<RecoveryPreview>());
+        do
+        {
+            cluster.Insist("a recovery", async node =>
+            {
+                var preview = await node.Node.Repairs.Recovery.PreviewAsync(request, CancellationToken.None);
+                if (preview.Ranges is not [])
+                    await node.Node.Repairs.Recovery.RecoverAsync(request, preview.Plan, CancellationToken.None);
+                previews.Add(preview);
+            });
+        } while (!cluster.HasFailed && previews[^1].Remaining > 0);
+        cluster.Wait(TimeSpan.FromSeconds(10));
+
+        Assert.Empty(cluster.World.Failures);
+        Assert.Equal(Math.Min(atOnce, 100), previews[0].Ranges.Count);
+        Assert.Equal(stranded - previews[0].Ranges.Count, previews[0].Remaining);
+        Assert.Equal(stranded, previews.Sum(preview => preview.Ranges.Count));
+        Assert.Empty(keys.FindMissing());
+    }
+
+    /// <summary>The scenario has transactions between its ranges, and crashes at the writes of the catalog.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_failover_that_needs_several_writes_cuts_all_ranges_at_its_timestamp(int seed)
+    {
+        var profile = Profile.WithUsualTimes(5) with
+        {
+            Regions = FailoverScenario.Regions,
+            Control = ControlOptions.Default with { ReplacedAtOnce = 1 },
+        };
+        using var cluster = new SimulatedCluster(new World(seed, Trace.None), profile);
+        cluster.BeginTroubles();
+
+        new FailoverScenario(cluster).Run();
+
+        Assert.Empty(cluster.World.Failures);
+        Assert.InRange(cluster.Catalog.Failovers.Count, 2, int.MaxValue);
+        Assert.Single(cluster.Catalog.Failovers.DistinctBy(failover => failover.UpTo));
+    }
+
     [Fact]
     public void A_preview_finds_damage_that_no_node_has_noticed()
     {

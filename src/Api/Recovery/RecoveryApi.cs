@@ -83,7 +83,8 @@ internal sealed class RecoveryApi(IRecovery recovery, IBackups? backups, ApiOpti
             isEmpty.Contains(true) ? await FindNewestBackupAsync(cancellationToken) : null,
             preview.MayStillServe,
             [.. preview.TornTransactions.Select(torn => new TornTransactionView(torn.Id.ToString(), torn.Keyspaces))],
-            preview.Warnings
+            preview.Warnings,
+            preview.Remaining
         );
     }
 

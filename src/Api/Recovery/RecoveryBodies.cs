@@ -26,7 +26,8 @@ internal sealed record RecoveryPreviewView(
     [property: Description("The newest backup of this node, if a range begins empty.")] string? NewestBackup,
     [property: Description("Whether the lost replicas would be a majority, if they ran somewhere.")] bool MayStillServe,
     IReadOnlyList<TornTransactionView> TornTransactions,
-    IReadOnlyList<string> Warnings
+    IReadOnlyList<string> Warnings,
+    [property: Description("About how many ranges need a further plan after this one; 0 if it has all.")] int Remaining
 );
 
 /// <summary>A range without a majority, or an eventual partition without a sound replica.</summary>

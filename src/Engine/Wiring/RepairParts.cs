@@ -19,8 +19,8 @@ internal sealed class RepairParts
         var (catalog, elections) = (control.Catalog, control.Elections);
         Surveys = new(nodes, store, leaders, catalog);
         Remains = new(nodes, store, catalog);
-        Failover = new(catalog, control.Requests, nodes, host.Clock, time, host.Log<ForcedFailover>());
-        Recovery = new(nodes, catalog, control.Requests, host.Clock, time, host.Log<RangeRecovery>());
+        Failover = new(catalog, control.Requests, nodes, host.Clock, host.Control, time, host.Log<ForcedFailover>());
+        Recovery = new(nodes, catalog, control.Requests, host.Clock, host.Control, time, host.Log<RangeRecovery>());
         LostWrites = new(
             control.View,
             control.Requests,

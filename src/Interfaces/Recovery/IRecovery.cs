@@ -40,7 +40,11 @@ public sealed record RecoveryPreview(
     bool MayStillServe,
     IReadOnlyList<TornTransaction> TornTransactions,
     IReadOnlyList<string> Warnings
-);
+)
+{
+    /// <summary>About how many ranges need a further plan after this one; zero if it has all.</summary>
+    public int Remaining { get; init; }
+}
 
 /// <summary>A range whose remaining voters are no majority.</summary>
 /// <param name="Range">Its row.</param>

@@ -2,10 +2,16 @@ using GrainDb.Engine.Time;
 
 namespace GrainDb.Engine.Control;
 
-/// <summary>The times of the control plane. Safety depends on none of them.</summary>
+/// <summary>The times and sizes of the control plane. Safety depends on none of them.</summary>
 internal sealed record ControlOptions
 {
     public static readonly ControlOptions Default = new();
+
+    /// <summary>The ranges that one write of the catalog replaces after a loss.</summary>
+    public int ReplacedAtOnce { get; init; } = 2000;
+
+    /// <summary>After this time a recovery's preview opens no more replicas, if it has found a range.</summary>
+    public TimeSpan SurveyTime { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The pause between two rounds of pings.</summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromMilliseconds(250);

@@ -42,14 +42,6 @@ internal sealed class ForcedPlan
                 .OrderBy(range => range.Id.Value),
         ];
         Ranges = [.. _stranded.Where(range => request.Keyspace is null || range.Keyspace == request.Keyspace)];
-        if (Ranges.Count > SuccessionRows.MaxRanges)
-            throw new GrainDbException(
-                Invalid(
-                    $"{Ranges.Count} ranges are at home in {request.Region}, "
-                        + $"and one failover takes {SuccessionRows.MaxRanges}; "
-                        + "name one keyspace at a time"
-                )
-            );
     }
 
     /// <summary>The ranges that the operator wants to fail over.</summary>
@@ -119,7 +111,9 @@ internal sealed class ForcedPlan
     /// A range that this failover left out may have nothing newer, so it is refused only the timestamp that was already
     /// used.
     /// </summary>
-    public string? FindFailedOverSince(Timestamp upTo)
+    /// <param name="upTo">The timestamp.</param>
+    /// <param name="continues">Whether earlier writes of the catalog have carried out a part of this request.</param>
+    public string? FindFailedOverSince(Timestamp upTo, bool continues = false)
     {
         var firstIds = _snapshot
             .Successions.GroupBy(
@@ -135,7 +129,8 @@ internal sealed class ForcedPlan
                     .FindKeyspace(range.Keyspace)!
                     .Failovers.Any(failover =>
                         upTo == failover.UpTo
-                        || (upTo <= failover.SwitchedAt && range.Id.Value >= firstIds.GetValueOrDefault(failover.Id))
+                            ? !continues || (failover.Region, failover.To) != (_request.Region, _request.To)
+                            : upTo <= failover.SwitchedAt && range.Id.Value >= firstIds.GetValueOrDefault(failover.Id)
                     )
             )
             ?.Keyspace;
@@ -176,7 +171,22 @@ internal sealed class ForcedPlan
             yield return "Sagas that were under way wait for an operator.";
     }
 
-    /// <summary>Returns the one write of the catalog that replaces the ranges.</summary>
+    /// <summary>
+    /// The sources that the next write of the catalog takes. The parts of splits come first, so that they stay
+    /// together: one may begin from the other's reader, which then stops.
+    /// </summary>
+    public IReadOnlyList<ReaderSnapshots> TakeFirst(IReadOnlyList<ReaderSnapshots> sources, int most)
+    {
+        var parts = PartReaders
+            .SelectMany(found => found.Part.EarlierCopies!.Select(copy => copy.Range).Append(found.Part.Id))
+            .Concat(_snapshot.Splits.SelectMany(split => (RangeId[])[split.Range, split.New.Id]))
+            .ToHashSet();
+        var ordered = sources.OrderBy(source => !parts.Contains(source.Range)).ToList();
+        var count = SuccessionRows.CountFitting(ordered.Select(source => _snapshot.FindRange(source.Range)!), most);
+        return [.. ordered.Take(count).OrderBy(source => source.Range.Value)];
+    }
+
+    /// <summary>Returns the write of the catalog that replaces the ranges.</summary>
     /// <param name="operation">The new operation.</param>
     /// <param name="sources">One reader for each range that gets a successor.</param>
     /// <param name="upTo">The timestamp of the cut.</param>

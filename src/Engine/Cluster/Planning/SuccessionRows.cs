@@ -11,8 +11,18 @@ namespace GrainDb.Engine.Planning;
 /// <summary>The one write of the catalog by which a forced failover or a recovery replaces ranges.</summary>
 internal static class SuccessionRows
 {
-    /// <summary>Each range changes four rows, and one write of the catalog has at most 10 000.</summary>
-    public const int MaxRanges = 2000;
+    /// <summary>Each has a row, each range has four, and one write of the catalog has at most 10 000.</summary>
+    public const int MaxKeyspaces = 1000;
+
+    /// <summary>How many of these ranges fit one write, from the first on.</summary>
+    public static int CountFitting(IEnumerable<RangeDescriptor> ranges, int most)
+    {
+        var keyspaces = new HashSet<string>(StringComparer.Ordinal);
+        return ranges
+            .Take(most)
+            .TakeWhile(range => !keyspaces.Add(range.Keyspace) || keyspaces.Count <= MaxKeyspaces)
+            .Count();
+    }
 
     /// <summary>A timestamp above the catalog, earlier switches, and all that the sources know.</summary>
     public static Timestamp SwitchTime(CatalogSnapshot snapshot, HybridLogicalClock clock, Timestamp known)

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Jobs.Recovery;
+using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
@@ -67,6 +68,15 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
+    public void A_plan_has_no_more_keyspaces_than_one_write_takes()
+    {
+        var ranges = Enumerable.Range(0, 3000).Select(index => Range with { Keyspace = $"k{index}" }).ToList();
+
+        Assert.Equal(SuccessionRows.MaxKeyspaces, SuccessionRows.CountFitting(ranges, 2000));
+        Assert.Equal(2000, SuccessionRows.CountFitting(ranges.Select(_ => Range), 2000));
+    }
+
+    [Fact]
     public void A_change_of_voters_needs_both_majorities()
     {
         var joint = new RangeConfiguration([Range.On("eu1")!, Range.On("eu4")!, Range.On("eu5")!], Range.Replicas);
@@ -118,5 +128,5 @@ public sealed class RecoveryPlanTests
                 each => each.Replica.Node,
                 each => new NodeReport("", [new() { Range = each.Holder, Replica = each.Replica.Id }])
             )
-        ).FindStranded(remains.ToLookup(each => each.Holder));
+        ).FindStranded([Range], remains.ToLookup(each => each.Holder), []);
 }

@@ -17,15 +17,17 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Jobs.Recovery;
 
 /// <summary>
-/// Previews and begins recoveries. It replaces all ranges in one write of the catalog. From there on
+/// Previews and begins recoveries. It replaces the ranges of a plan in one write of the catalog. From there on
 /// <see cref="SuccessorFilling"/>, the moves and <see cref="ReplacedReplicas"/> do the rest, whatever becomes of this
-/// node. The same write lists the damaged replicas of eventual partitions, on which their nodes then act.
+/// node. Ranges that do not fit that write, or the time of a request, are left to the next plan. The last plan also
+/// lists the damaged replicas of eventual partitions, on which their nodes then act.
 /// </summary>
 internal sealed class RangeRecovery(
     INodes nodes,
     ICatalog view,
     MetaRequests catalog,
     HybridLogicalClock clock,
+    ControlOptions options,
     TimeProvider time,
     ILogger<RangeRecovery> logger
 ) : IRecovery
@@ -33,6 +35,9 @@ internal sealed class RangeRecovery(
     private const string LossWarning =
         "Acknowledged writes after the last record of a source are lost, and nobody can count them. "
         + "Writes with an unknown outcome may appear.";
+
+    /// <summary>So many ranges are surveyed between two looks at the time.</summary>
+    private const int RangesPerSurvey = 100;
 
     /// <summary>
     /// The preview compares the transactions that committed so near to the newest record of all sources.
@@ -52,9 +57,7 @@ internal sealed class RangeRecovery(
 
     public async Task<RecoveryPreview> PreviewAsync(RecoveryRequest request, CancellationToken cancellationToken)
     {
-        var (plan, stranded) = await PlanAtRestAsync(request, cancellationToken);
-        var partitions = plan.FindStrandedPartitions();
-        var digest = RecoveryPlan.DigestOf([.. stranded, .. partitions]);
+        var (plan, (digest, stranded, partitions, remaining)) = await PlanAtRestAsync(request, cancellationToken);
         if (stranded is [])
             return new(digest, partitions, MayStillServe: false, [], [.. StrandedPartitions.Warn(partitions)]);
 
@@ -91,8 +94,12 @@ internal sealed class RangeRecovery(
                 .. StrandedPartitions.Warn(partitions),
                 .. WarnOfUnread(stranded),
                 .. ForcedFailover.WarnOfCutAnswers(losses),
+                .. WarnOfRemaining(remaining),
             ]
-        );
+        )
+        {
+            Remaining = remaining,
+        };
     }
 
     public async Task<OperationView> RecoverAsync(
@@ -108,10 +115,14 @@ internal sealed class RangeRecovery(
             if (snapshot.Operations.FirstOrDefault(operation => operation.Id == id) is { } done)
                 return OperationRows.View(snapshot, done, waitingFor: null);
             var present = await PlanAsync(snapshot, request, cancellationToken);
-            var stranded = await FindStrandedAsync(present, cancellationToken);
-            var partitions = present.FindStrandedPartitions();
+            var (digest, stranded, partitions, remaining) = await ChooseAsync(
+                present,
+                RecoveryPlan.CountOf(plan),
+                budget: null,
+                cancellationToken
+            );
             List<StrandedRange> all = [.. stranded, .. partitions];
-            if (all is [] || RecoveryPlan.DigestOf(all) != plan)
+            if (all is [] || digest != plan)
                 throw Failed(
                     ErrorCode.PlanOutdated,
                     all is []
@@ -122,7 +133,12 @@ internal sealed class RangeRecovery(
             var operation = new OperationRow(id, OperationKind.Recovery, Node: null, time.GetUtcNow())
             {
                 Keyspace = request.Keyspace,
-                Warnings = [.. stranded is [] ? [] : Warn(present, stranded), .. StrandedPartitions.Warn(partitions)],
+                Warnings =
+                [
+                    .. stranded is [] ? [] : Warn(present, stranded),
+                    .. StrandedPartitions.Warn(partitions),
+                    .. WarnOfRemaining(remaining),
+                ],
                 GivenUp = partitions is []
                     ? null
                     :
@@ -214,6 +230,11 @@ internal sealed class RangeRecovery(
             ? [$"The sources of {unread} ranges were not read in time. Their torn transactions are not listed."]
             : [];
 
+    private static string[] WarnOfRemaining(int remaining) =>
+        remaining > 0
+            ? [$"About {remaining} more ranges need a further plan. Transactions with them are not listed as torn."]
+            : [];
+
     private static Timestamp LastOf(List<StrandedRange> stranded) => stranded.Max(each => each.Source?.Last ?? default);
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
@@ -249,7 +270,7 @@ internal sealed class RangeRecovery(
     }
 
     /// <summary>A leader appends until its lease ends, and each record would outdate the plan.</summary>
-    private async Task<(RecoveryPlan Plan, List<StrandedRange> Stranded)> PlanAtRestAsync(
+    private async Task<(RecoveryPlan Plan, Choice Choice)> PlanAtRestAsync(
         RecoveryRequest request,
         CancellationToken cancellationToken
     )
@@ -257,9 +278,9 @@ internal sealed class RangeRecovery(
         for (var budget = new TimeBudget(time, StepDownTime); ; )
         {
             var plan = await PlanAsync(await ReadCatalogAsync(cancellationToken), request, cancellationToken);
-            var stranded = await FindStrandedAsync(plan, cancellationToken);
-            if (!stranded.Exists(plan.IsStillLed) || !await budget.TryPauseAsync(Round, cancellationToken))
-                return (plan, stranded);
+            var choice = await ChooseAsync(plan, count: null, new(time, options.SurveyTime), cancellationToken);
+            if (!choice.Stranded.Exists(plan.IsStillLed) || !await budget.TryPauseAsync(Round, cancellationToken))
+                return (plan, choice);
         }
     }
 
@@ -301,26 +322,82 @@ internal sealed class RangeRecovery(
             : new(snapshot, request, up.Zip(reports).ToDictionary());
     }
 
-    private async Task<List<StrandedRange>> FindStrandedAsync(RecoveryPlan plan, CancellationToken cancellationToken)
+    /// <summary>Surveys the doubtful ranges in their order, until it has those of one plan.</summary>
+    /// <param name="plan">What the nodes report.</param>
+    /// <param name="count">Of a confirmation: the number of ranges after which its preview ended.</param>
+    /// <param name="budget">Of a preview: its time.</param>
+    /// <param name="cancellationToken">The caller gave up.</param>
+    private async Task<Choice> ChooseAsync(
+        RecoveryPlan plan,
+        int? count,
+        TimeBudget? budget,
+        CancellationToken cancellationToken
+    )
     {
-        IEnumerable<(string, RemainsSurvey)> AskAll(RangeId holder, RangeDescriptor[] parts) =>
-            plan.HoldersOf(holder).Select(node => (node, new RemainsSurvey(holder, parts, Window: null)));
+        var (doubtful, found, surveyed) = (plan.Doubtful.ToList(), new List<StrandedRange>(), 0);
+        var most = Math.Min(count ?? int.MaxValue, options.ReplacedAtOnce);
+        foreach (var slice in doubtful.Chunk(RangesPerSurvey))
+        {
+            if (found.Count >= most || (found is not [] && budget?.IsOver == true))
+                break;
+            found.AddRange(await FindStrandedAsync(plan, slice, found, cancellationToken));
+            surveyed += slice.Length;
+        }
 
-        var own = await SurveyAsync(plan.Doubtful.SelectMany(range => AskAll(range.Id, [])), cancellationToken);
-        var stranded = plan.FindStranded(own.ToLookup(each => each.Survey.Holder, each => each.Answer));
-        if (stranded.Count > SuccessionRows.MaxRanges)
-            throw Failed(
-                ErrorCode.InvalidRequest,
-                $"{stranded.Count} ranges have no majority, and one recovery takes {SuccessionRows.MaxRanges}; "
-                    + "name one keyspace at a time"
-            );
+        var fitting = SuccessionRows.CountFitting(found.Select(each => each.Range), most);
+        var (taken, unseen, partitions) = (found[..fitting], doubtful[surveyed..], plan.FindStrandedPartitions());
+        var isAll = count is null && fitting == found.Count && unseen is [];
+        var rest = found.Count - fitting + unseen.Count(range => !plan.SeemsSound(range)) + partitions.Count;
 
+        var bare = taken.FindAll(each => each.Source is null);
+        var older = unseen.Where(other => bare.Exists(each => RecoveryPlan.MayBeSplitOff(each.Range, other)));
+        found.AddRange(await FindStrandedAsync(plan, [.. older], found, cancellationToken));
+        taken = await InheritAsync(plan, taken, found, cancellationToken);
+
+        // A replica stops when a successor begins from it, so its own range cannot wait for a later plan.
+        var holders = taken.Select(each => each.Source?.Holder).ToHashSet();
+        taken =
+        [
+            .. taken
+                .Concat(found[fitting..].Where(each => holders.Contains(each.Range.Id)))
+                .OrderBy(each => each.Range.Id.Value),
+        ];
+        return isAll
+            ? new(RecoveryPlan.DigestOf([.. taken, .. partitions]), taken, partitions, Remaining: 0)
+            : new(RecoveryPlan.DigestOfFirst(fitting, taken), taken, Partitions: [], rest > 0 ? rest : unseen.Count);
+    }
+
+    private async Task<List<StrandedRange>> FindStrandedAsync(
+        RecoveryPlan plan,
+        RangeDescriptor[] ranges,
+        List<StrandedRange> earlier,
+        CancellationToken cancellationToken
+    )
+    {
+        var own = await SurveyAsync(ranges.SelectMany(range => AskAll(plan, range.Id, [])), cancellationToken);
+        return plan.FindStranded(ranges, own.ToLookup(each => each.Survey.Holder, each => each.Answer), earlier);
+    }
+
+    private static IEnumerable<(string, RemainsSurvey)> AskAll(
+        RecoveryPlan plan,
+        RangeId holder,
+        RangeDescriptor[] parts
+    ) => plan.HoldersOf(holder).Select(node => (node, new RemainsSurvey(holder, parts, Window: null)));
+
+    /// <summary>Gives ranges without a source the replica of an ancestor that still has their keys.</summary>
+    private async Task<List<StrandedRange>> InheritAsync(
+        RecoveryPlan plan,
+        List<StrandedRange> stranded,
+        List<StrandedRange> all,
+        CancellationToken cancellationToken
+    )
+    {
         var ancestors = stranded
             .Where(each => each.Source is null)
-            .SelectMany(each => plan.FindAncestors(each.Range, stranded), (each, holder) => (holder, each.Range))
+            .SelectMany(each => plan.FindAncestors(each.Range, all), (each, holder) => (holder, each.Range))
             .GroupBy(pair => pair.holder, pair => pair.Range);
         var inherited = (
-            await SurveyAsync(ancestors.SelectMany(parts => AskAll(parts.Key, [.. parts])), cancellationToken)
+            await SurveyAsync(ancestors.SelectMany(parts => AskAll(plan, parts.Key, [.. parts])), cancellationToken)
         )
             .SelectMany(each =>
                 each.Survey.Parts.Zip(each.Answer.Parts, (part, content) => (part.Id, each.Answer, Content: content))
@@ -369,4 +446,12 @@ internal sealed class RangeRecovery(
             return found;
         }
     }
+
+    /// <summary>What one plan takes, and about how many ranges it leaves to the next.</summary>
+    private sealed record Choice(
+        string Digest,
+        List<StrandedRange> Stranded,
+        List<StrandedRange> Partitions,
+        int Remaining
+    );
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using GrainDb.Engine.Catalog;
@@ -26,6 +27,8 @@ internal sealed class RecoveryPlan(
     IReadOnlyDictionary<string, NodeReport> reports
 )
 {
+    private const string PartialMark = "00000";
+
     private readonly ILookup<RangeId, (string Node, ReplicaReport Report)> _replicas = reports
         .SelectMany(node => node.Value.Replicas, (node, report) => (Node: node.Key, Report: report))
         .ToLookup(each => each.Report.Range);
@@ -34,6 +37,11 @@ internal sealed class RecoveryPlan(
 
     /// <summary>
     /// The ranges that may have lost voters, or whose row may be outdated. Only their logs can tell more.
+    /// <para>
+    /// A plan takes them in this order. The parts of splits, and ranges of which nothing seems to remain, come first:
+    /// they may need the replica of another range, which is deleted after its own recovery. Those that seem sound come
+    /// last, because each plan would open them again.
+    /// </para>
     /// </summary>
     public IEnumerable<RangeDescriptor> Doubtful =>
         snapshot
@@ -50,7 +58,7 @@ internal sealed class RecoveryPlan(
                     || !range.Replicas.All(voter => Has(range.Id, voter))
                 )
             )
-            .OrderBy(range => range.Id.Value);
+            .OrderBy(range => (Urgency(range), range.Id.Value));
 
     /// <summary>Whether an eventual partition has no majority on the live nodes.</summary>
     public bool StarvesPartitions =>
@@ -70,21 +78,50 @@ internal sealed class RecoveryPlan(
             )
         );
 
+    /// <summary>
+    /// The plan of a preview that has ended after so many ranges. It names their number, so that its confirmation ends
+    /// there too, however fast it finds them.
+    /// </summary>
+    public static string DigestOfFirst(int count, IEnumerable<StrandedRange> ranges) =>
+        $"{PartialMark}{count:x3}{DigestOf(ranges)[..8]}";
+
+    /// <summary>The number in a <see cref="DigestOfFirst"/>; null for the plan of all ranges.</summary>
+    public static int? CountOf(string plan) =>
+        plan.Length > 8
+        && plan.StartsWith(PartialMark, StringComparison.Ordinal)
+        && int.TryParse(plan.AsSpan(PartialMark.Length, 3), NumberStyles.HexNumber, null, out var count)
+        && count > 0
+            ? count
+            : null;
+
+    /// <summary>Whether the live nodes report a majority of a range's voters.</summary>
+    public bool SeemsSound(RangeDescriptor range) =>
+        range.Replicas.Count(voter => Has(range.Id, voter)) * 2 > range.Replicas.Length;
+
     /// <summary>The live nodes that have a replica of a range.</summary>
     public IEnumerable<string> HoldersOf(RangeId range) => _replicas[range].Select(each => each.Node);
 
-    /// <summary>Those of <see cref="Doubtful"/> that cannot elect a leader, each with its newest replica.</summary>
+    /// <summary>Those of some ranges that cannot elect a leader, each with its newest replica.</summary>
+    /// <param name="ranges">The next of <see cref="Doubtful"/>.</param>
+    /// <param name="remains">What their replicas have answered.</param>
+    /// <param name="earlier">The result for the ranges before them.</param>
     /// <exception cref="GrainDbException">A node that is down may have a newer one.</exception>
-    public List<StrandedRange> FindStranded(ILookup<RangeId, ReplicaRemains> remains)
+    public List<StrandedRange> FindStranded(
+        IEnumerable<RangeDescriptor> ranges,
+        ILookup<RangeId, ReplicaRemains> remains,
+        IEnumerable<StrandedRange> earlier
+    )
     {
-        var stranded = new Dictionary<RangeId, StrandedRange>();
-        foreach (var range in Doubtful)
+        var stranded = new List<StrandedRange>();
+        foreach (var range in ranges)
         {
             var source = Newest(remains[range.Id]);
             var voters = source?.Configuration is { Voters: [_, ..] } logged ? logged : new(range.Replicas, []);
 
             // The lower part of a split has the lower id, and fills the upper part unless it is stranded.
-            var willBeFilled = snapshot.FindSplitInto(range.Id) is { } split && !stranded.ContainsKey(split.Range);
+            var willBeFilled =
+                snapshot.FindSplitInto(range.Id) is { } split
+                && earlier.Concat(stranded).All(each => each.Range.Id != split.Range);
             bool Remains(ReplicaDescriptor voter) =>
                 MayReturn(voter.Node)
                 || remains[range.Id].Any(each => each.Replica == voter && (each.CanVote || willBeFilled));
@@ -107,10 +144,10 @@ internal sealed class RecoveryPlan(
                             + "start it, or name it as lost"
                     )
                 );
-            stranded[range.Id] = new(range, [.. voters.Members.Where(voter => !Remains(voter))], source);
+            stranded.Add(new(range, [.. voters.Members.Where(voter => !Remains(voter))], source));
         }
 
-        return [.. stranded.Values.OrderBy(each => each.Range.Id.Value)];
+        return stranded;
     }
 
     /// <inheritdoc cref="StrandedPartitions.Find"/>
@@ -124,11 +161,7 @@ internal sealed class RecoveryPlan(
     public IEnumerable<RangeId> FindAncestors(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
         stranded
             .Select(each => each.Range)
-            .Where(other =>
-                other.Keyspace == range.Keyspace
-                && other.Id.Value < range.Id.Value
-                && other.Start.AsSpan().SequenceCompareTo(range.Start) < 0
-            )
+            .Where(other => MayBeSplitOff(range, other))
             .Select(other => other.Id)
             .Union(
                 snapshot
@@ -148,6 +181,11 @@ internal sealed class RecoveryPlan(
                     .Take(1)
                     .Select(other => other.Id)
             );
+
+    public static bool MayBeSplitOff(RangeDescriptor range, RangeDescriptor other) =>
+        other.Keyspace == range.Keyspace
+        && other.Id.Value < range.Id.Value
+        && other.Start.AsSpan().SequenceCompareTo(range.Start) < 0;
 
     /// <summary>Whether a live node still leads it. A candidate reports that role too, but no epoch.</summary>
     public bool IsStillLed(StrandedRange range) =>
@@ -233,6 +271,13 @@ internal sealed class RecoveryPlan(
             : [];
 
     private KeyspaceDescriptor KeyspaceOf(RangeDescriptor range) => snapshot.FindKeyspace(range.Keyspace)!.Keyspace;
+
+    private int Urgency(RangeDescriptor range) =>
+        (snapshot.FindSplit(range.Id) ?? snapshot.FindSplitInto(range.Id)) is not null
+        || !range.Replicas.Any(voter => Has(range.Id, voter))
+            ? 0
+        : SeemsSound(range) ? 2
+        : 1;
 
     private bool MayReturn(string node) =>
         !reports.ContainsKey(node)

@@ -12,15 +12,17 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Engine.Jobs.Successions;
 
 /// <summary>
-/// Previews and begins forced failovers. It asks the readers how far they have come, and replaces all ranges in one
+/// Previews and begins forced failovers. It asks the readers how far they have come, and replaces the ranges in one
 /// write of the catalog. Each node does the rest from those rows (<see cref="SuccessorFilling"/>), whatever becomes of
-/// this one.
+/// this one. Ranges that do not fit follow in further writes with the same timestamp, so no transaction among them is
+/// torn. After a crash between two writes, a repetition of the request goes on.
 /// </summary>
 internal sealed class ForcedFailover(
     ICatalog view,
     MetaRequests catalog,
     INodes nodes,
     HybridLogicalClock clock,
+    ControlOptions options,
     TimeProvider time,
     ILogger<ForcedFailover> logger
 )
@@ -128,9 +130,10 @@ internal sealed class ForcedFailover(
         while (true)
         {
             var (snapshot, plan) = await PlanAsync(request, cancellationToken);
-            if (FindDone(snapshot, request, upTo) is { } done)
+            var done = FindDone(snapshot, request, upTo);
+            if (done is not null && !(WasFull(snapshot, done) && plan.Readers.Any()))
                 return OperationRows.View(snapshot, done, waitingFor: null); // the same request again
-            if (plan.FindFailedOverSince(upTo) is { } keyspace)
+            if (plan.FindFailedOverSince(upTo, continues: done is not null) is { } keyspace)
                 throw Failed(
                     ErrorCode.PlanOutdated,
                     $"keyspace '{keyspace}' was failed over since {upTo}. Ask for a new preview"
@@ -153,17 +156,24 @@ internal sealed class ForcedFailover(
                 Warnings = [.. plan.FindWarnings(sources)],
             };
             var switchedAt = SuccessionRows.SwitchTime(snapshot, clock, choice.Known);
-            var (catalogRow, rows) = plan.Switch(operation, sources, upTo, switchedAt, nodes.IsUp, nodes.NewId);
+            var first = plan.TakeFirst(sources, options.ReplacedAtOnce);
+            var (catalogRow, rows) = plan.Switch(operation, first, upTo, switchedAt, nodes.IsUp, nodes.NewId);
             if (
                 time.GetElapsedTime(frozenAt) > MaxSurveyAge
                 || !await catalog.TryChangeAsync(snapshot, catalogRow, rows, cancellationToken)
             )
                 continue;
-            FailoverLog.Switched(logger, operation.Id, sources.Count, request.Region, request.To, upTo);
+            FailoverLog.Switched(logger, operation.Id, first.Count, request.Region, request.To, upTo);
             await SuccessionCalls.AnnounceAsync(nodes, time);
-            return OperationRows.View(view.Current!, operation, waitingFor: null);
+            if (first.Count == sources.Count)
+                return OperationRows.View(view.Current!, operation, waitingFor: null);
         }
     }
+
+    /// <summary>Whether the operation filled its write, so that its request may have further ranges.</summary>
+    private bool WasFull(CatalogSnapshot snapshot, OperationRow done) =>
+        snapshot.Successions.Count(row => row.Failover == done.Id) >= options.ReplacedAtOnce
+        || snapshot.FindFailover(done.Id).Keyspaces.Length >= SuccessionRows.MaxKeyspaces;
 
     private static OperationRow? FindDone(CatalogSnapshot snapshot, FailoverRequest request, Timestamp upTo) =>
         snapshot
