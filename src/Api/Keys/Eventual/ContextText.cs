@@ -29,10 +29,11 @@ internal static class ContextText
             return default;
         if (text.Length == 0)
             throw BadInput.Request($"{name} is empty; leave it out, or send the context from an earlier answer.");
-        if (text.Length > Base64Url.GetEncodedLength(EventualLimits.MaxContextBytes))
+        if (text.Length > Base64Url.GetEncodedLength(EventualLimits.MaxLongContextBytes))
             throw BadInput.Request(
                 $"{name} has {text.Length} characters; "
-                    + $"a context has at most {Base64Url.GetEncodedLength(EventualLimits.MaxContextBytes)}."
+                    + $"a context has at most {Base64Url.GetEncodedLength(EventualLimits.MaxLongContextBytes)}. "
+                    + "A removal without one removes what its replica has."
             );
         if (text.AsSpan().IndexOfAnyExcept(Alphabet) is >= 0 and var wrong)
             throw BadInput.Request(

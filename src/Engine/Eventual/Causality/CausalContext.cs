@@ -34,11 +34,36 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     private const byte Format = 2;
 
     /// <summary>The context of a client that has read this state of a key.</summary>
-    public static CausalContext Of(DottedSet set, ReadOnlySpan<byte> key)
+    public static CausalContext Of(DottedSet set, ReadOnlySpan<byte> key) => Of(ConflictPolicy.Siblings, set, key);
+
+    /// <summary>
+    /// Beyond <see cref="EventualLimits.MaxActors"/> it leaves out actors of which no write stands. A replica that is
+    /// behind can then keep a superseded value beside the next write, until it merges with one that is not.
+    /// </summary>
+    internal static CausalContext Of(ConflictPolicy policy, DottedSet set, ReadOnlySpan<byte> key)
     {
         ArgumentNullException.ThrowIfNull(set);
-        return new(set.Context, set.NewestTimestamp, HashOf(key));
+        var seen = set.Context;
+        if (seen.Count > EventualLimits.MaxActors)
+        {
+            var standing = CrdtReading.StandingWrites(policy, set).Select(dot => dot.Actor).ToHashSet();
+            seen = VersionVector.Of(
+                seen.Entries.OrderBy(entry => !standing.Contains(entry.Actor))
+                    .Take(Math.Max(standing.Count, EventualLimits.MaxActors))
+            );
+        }
+
+        return new(seen, set.NewestTimestamp, HashOf(key));
     }
+
+    /// <summary>
+    /// Whether a write with this context would take a state beyond <see cref="EventualLimits.MaxActors"/> with actors
+    /// that it does not know. They may be invented, and the state would keep them for good.
+    /// </summary>
+    internal bool Overfills(VersionVector known) =>
+        known.Count + Seen.Count > EventualLimits.MaxActors
+        && Seen.Entries.Count(entry => known[entry.Actor] == 0) is > 0 and var unknown
+        && known.Count + unknown > EventualLimits.MaxActors;
 
     /// <summary>The hash that identifies a key in its contexts.</summary>
     public static uint HashOf(ReadOnlySpan<byte> key) => (uint)XxHash3.HashToUInt64(key);
@@ -78,9 +103,9 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
             return true;
         }
 
-        if (bytes.Length > EventualLimits.MaxContextBytes)
+        if (bytes.Length > EventualLimits.MaxLongContextBytes)
         {
-            problem = $"the context has {bytes.Length} bytes; the limit is {EventualLimits.MaxContextBytes}";
+            problem = $"the context has {bytes.Length} bytes; the limit is {EventualLimits.MaxLongContextBytes}";
             return false;
         }
 
@@ -102,8 +127,6 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
             var newest = reader.Timestamp();
             var keyHash = reader.UInt32();
             reader.End();
-            if (seen.Count > EventualLimits.MaxActors)
-                throw reader.Bad($"it names more than {EventualLimits.MaxActors} actors");
             if (keyHash != HashOf(key))
             {
                 problem = "the context belongs to another key";
@@ -131,7 +154,7 @@ public sealed record CausalContext(VersionVector Seen, Timestamp Newest, uint Ke
     {
         ArgumentNullException.ThrowIfNull(token);
         context = null;
-        if (token.Length > (EventualLimits.MaxContextBytes * 4 / 3) + 4 || !Base64Url.IsValid(token))
+        if (token.Length > (EventualLimits.MaxLongContextBytes * 4 / 3) + 4 || !Base64Url.IsValid(token))
         {
             problem = "the context is not valid base64url; send it exactly as a read returned it";
             return false;

@@ -89,10 +89,13 @@ internal static class WriteEvaluator
     )
     {
         var delete = write.Kind == EventualWriteKind.Delete;
-        var seen =
-            policy == ConflictPolicy.LastWriterWins || (delete && write.Context.IsEmpty)
-                ? context.Seen.Join(current.Context)
-                : context.Seen;
+
+        // The coordinator has asked the other replicas for those actors (EventualReplica.LacksWhatGoes).
+        var seen = context.Overfills(current.Context)
+            ? VersionVector.Of(context.Seen.Entries.Where(entry => current.Context[entry.Actor] > 0))
+            : context.Seen;
+        if (policy == ConflictPolicy.LastWriterWins || (delete && write.Context.IsEmpty))
+            seen = seen.Join(current.Context);
         var expires =
             delete ? Timestamp.Zero
             : write is { ExpiresAt.IsZero: true, TimeToLive: { } lifetime } ? at.Timestamp.Add(lifetime)
@@ -170,11 +173,6 @@ internal static class WriteEvaluator
 
     private static Failure? CheckSize(EventualWrite write, Sibling sibling, DottedSet set)
     {
-        if (set.Context.Count > EventualLimits.MaxActors)
-            return Refuse(
-                ErrorCode.TooManySiblings,
-                $"more than {EventualLimits.MaxActors} replicas have written this key, which is the limit"
-            );
         if (write.Kind == EventualWriteKind.Delete)
             return null; // a deletion must always be possible
         if (

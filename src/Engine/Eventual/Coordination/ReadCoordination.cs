@@ -184,7 +184,7 @@ public sealed class ReadCoordination
                             : "too few replicas confirmed the read state in time"
                     ),
                 State = met && !merged.IsEmpty ? DottedSetCodec.Encode(merged) : default,
-                Context = met ? CausalContext.Of(merged, key.Span).Encode() : default,
+                Context = met ? CausalContext.Of(read._replica.Options.Policy, merged, key.Span).Encode() : default,
                 Coordinator = read._node,
                 Partition = read._replica.Partition,
                 Now = read._clock.Now(),

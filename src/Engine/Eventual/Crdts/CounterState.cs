@@ -28,9 +28,7 @@ public sealed class CounterState : IEquatable<CounterState>
 
     private CounterState(Part[] parts) => _parts = parts;
 
-    /// <summary>
-    /// The counter's value. It cannot overflow, because there are at most <see cref="EventualLimits.MaxActors"/> sums.
-    /// </summary>
+    /// <summary>The counter's value. It cannot overflow, because the sum of each actor has 64 bits.</summary>
     public Int128 Value => _parts.Aggregate(Int128.Zero, (sum, part) => sum + part.Sum - part.DeletedSum);
 
     /// <summary>Adds an increment.</summary>

@@ -23,6 +23,15 @@ public static class CrdtReading
         );
     }
 
+    /// <summary>The writes that a reader of a key sees, and that its next write or removal must cover.</summary>
+    internal static IEnumerable<Dot> StandingWrites(ConflictPolicy policy, DottedSet set)
+    {
+        var map = IsCrdt(policy) && policy != ConflictPolicy.Counter ? Map(set) : DotMapState.Empty;
+        return set
+            .Siblings.Select(sibling => sibling.Dot)
+            .Concat(map.Names.SelectMany(map.WritesOf, (_, write) => write.Dot));
+    }
+
     /// <summary>Whether keys with this policy have a data type.</summary>
     public static bool IsCrdt(ConflictPolicy policy) =>
         policy is not (ConflictPolicy.Siblings or ConflictPolicy.LastWriterWins);

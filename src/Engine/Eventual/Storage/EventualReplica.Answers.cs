@@ -17,6 +17,9 @@ namespace GrainDb.Engine.Eventual;
 /// </content>
 public sealed partial class EventualReplica
 {
+    /// <summary>A reader of a key that is near its limit of actors gets a longer context.</summary>
+    private const int ShortContextBytes = 1024;
+
     /// <summary>Stands for the answer of a merge that has filled its batch, and goes on in the next.</summary>
     private static readonly MergeAnswer Unfinished = new(EventualOutcome.Unable, "");
 
@@ -141,16 +144,20 @@ public sealed partial class EventualReplica
 
     /// <summary>
     /// Whether a removal from a data type has a context with writes that this replica has not seen. It could not remove
-    /// them: they would come back when it hears of them.
+    /// them: they would come back when it hears of them. The same holds for a value whose context has more actors than
+    /// the key takes from a client.
     /// </summary>
     /// <param name="write">A write of any kind.</param>
     public bool LacksWhatGoes(EventualWrite write)
     {
         ArgumentNullException.ThrowIfNull(write);
+        var isType = CrdtReading.IsCrdt(Options.Policy);
+        var mayLack = isType
+            ? write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove
+            : write.Context.Length > ShortContextBytes;
         if (
-            !CrdtReading.IsCrdt(Options.Policy)
+            !mayLack
             || write.Context.IsEmpty
-            || !(write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove)
             || EventualFaults.RemoveUnknown
             || !CausalContext.TryDecode(write.Context, write.Key.Span, out var context, out _)
         )
@@ -165,9 +172,8 @@ public sealed partial class EventualReplica
             return true;
         }
 
-        return !(stored is null ? VersionVector.Empty : DottedSetCodec.Decode(stored.Encoded).Context).Covers(
-            context.Seen
-        );
+        var known = stored is null ? VersionVector.Empty : DottedSetCodec.Decode(stored.Encoded).Context;
+        return isType ? !known.Covers(context.Seen) : context.Overfills(known);
     }
 
     /// <summary>The state of a key.</summary>
@@ -532,7 +538,7 @@ public sealed partial class EventualReplica
             batch.Note(conflict);
         AdoptIn(batch, configuration);
         var existed = current.Siblings.Any(sibling => sibling.IsVisibleAt(now));
-        var context = CausalContext.Of(result.Set, write.Key.Span).Encode();
+        var context = CausalContext.Of(Options.Policy, result.Set, write.Key.Span).Encode();
         var request = idempotency is null
             ? null
             : new RequestResult(
