@@ -14,11 +14,11 @@ using Microsoft.Extensions.Logging;
 namespace GrainDb.Membership;
 
 /// <summary>
-/// Provides a starting node with a valid certificate: the one that it has, one that it signs itself as the first node,
-/// or one for its join token. A newcomer (1) asks an address of <c>--join</c> for the cluster's authority, (2) compares
-/// it with the fingerprint in its token, and only then (3) sends the token and a public key, over a connection that
-/// this authority vouches for. (4) If the group of another region has admitted it, it asks whether it founds its own
-/// region.
+/// Provides a starting node with a valid certificate: the one that it has, one that it signs itself as the first node
+/// or as a voter whose certificate has ended, or one for its join token. A newcomer (1) asks an address of
+/// <c>--join</c> for the cluster's authority, (2) compares it with the fingerprint in its token, and only then
+/// (3) sends the token and a public key, over a connection that this authority vouches for. (4) If the group of another
+/// region has admitted it, it asks whether it founds its own region.
 /// </summary>
 internal sealed class Enrolment(
     MemberOptions options,
@@ -56,18 +56,60 @@ internal sealed class Enrolment(
             throw new StartRefusedException($"{directory.Path} belongs to node '{known.Node}', not to '{self.Node}'");
         if (known is not null && known.End > time.GetUtcNow())
             return known;
+        if (known is not null && await TrySignAsync(known) is { } signed)
+            return signed;
         if (options.TokenFile is null || (options.Join.Count == 0 && known is null))
             throw new StartRefusedException(RefusalReason(options, known));
+        try
+        {
+            return await JoinAsync(known, stopping);
+        }
+        catch (StartRefusedException refusal) when (known is not null)
+        {
+            throw new StartRefusedException($"{refusal.Message}; {RefusalReason(options, known)}", refusal);
+        }
+    }
+
+    /// <summary>
+    /// Without this, voters whose certificates have all ended could elect no leader to sign new ones. The new one keeps
+    /// the incarnation, by which the others refuse a node that was removed meanwhile.
+    /// </summary>
+    private async Task<NodeCertificate?> TrySignAsync(NodeCertificate ended)
+    {
+        if (await GroupReplica.FindAuthorityAsync(self.Node, directory, time, logger) is not { } authority)
+            return null;
+        var signed = Sign(authority, CertificateHolder.Of(ended.Certificate).Incarnation ?? self.Incarnation);
+        if (signed.End <= time.GetUtcNow())
+            throw new StartRefusedException(
+                $"the cluster's authority ended on {signed.End.UtcDateTime:u}; if the clock is right, stop all nodes, "
+                    + "delete the directory `cluster` of each, and run `graindb migrate-membership` on one"
+            );
+        MembershipLog.SignedItself(logger, ended.End, signed.End);
+        return directory.Certificate = signed;
+    }
+
+    private NodeCertificate Sign(Authority authority, Guid? incarnation)
+    {
+        using var key = Authority.NewKey();
+        var (publicKey, now) = (key.ExportSubjectPublicKeyInfo(), time.GetUtcNow());
+        return NodeCertificate.Of(
+            authority.Issue(self.Node, publicKey, options.CertificateHosts, now, incarnation),
+            key
+        );
+    }
+
+    private async Task<NodeCertificate> JoinAsync(NodeCertificate? ended, CancellationToken stopping)
+    {
         while (true)
         {
-            var (certificate, problem) = await TryJoinAsync(known is null ? null : directory.Authority, stopping);
+            var (certificate, problem) = await TryJoinAsync(ended is null ? null : directory.Authority, stopping);
             if ((certificate ?? await TryFoundAsync(stopping)) is { } valid)
                 return valid;
             if (Founding.IsPrepared(options.DataDirectory))
                 problem +=
                     ". To be the first node of the database that init prepared here, "
                     + $"this node needs no {options.Names.Join}, or itself first in it";
-            await PauseAsync(problem, stopping);
+            await PauseAsync(ended is null ? problem : $"{problem}; {RefusalReason(options, ended)}", stopping);
         }
     }
 
@@ -77,8 +119,8 @@ internal sealed class Enrolment(
         var join = $"{options.Names.Join} and {options.Names.TokenFile}";
         return ended is not null
                 ? $"the certificate of node {options.Name} ended on {ended.End.UtcDateTime:u}; "
-                    + $"if the clock is right, start it with {join}. "
-                    + "If that happened to most nodes, begin the membership anew with `graindb migrate-membership`"
+                    + "if the clock is right, start the other nodes, make a token with `graindb tokens create`, "
+                    + $"and start this one with {join}"
             : Founding.HasData(options.NodeDirectory)
                 ? $"node {options.Name} has data, but no membership: give {options.Names.Membership} as before, or "
                     + $"change the database over with `graindb migrate-membership` on one node and {join} on the others"
@@ -142,17 +184,7 @@ internal sealed class Enrolment(
             firstKey,
             new Origin(record.Founder, record.Region)
         );
-        using var key = Authority.NewKey();
-        return directory.Certificate = NodeCertificate.Of(
-            record.Authority.Issue(
-                self.Node,
-                key.ExportSubjectPublicKeyInfo(),
-                options.CertificateHosts,
-                time.GetUtcNow(),
-                self.Incarnation
-            ),
-            key
-        );
+        return directory.Certificate = Sign(record.Authority, self.Incarnation);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using GrainDb.Engine.Membership;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.Time;
@@ -6,6 +7,7 @@ using GrainDb.Interfaces.Ring;
 using GrainDb.Membership.Files;
 using GrainDb.Membership.Leading;
 using GrainDb.Membership.Starting;
+using GrainDb.Membership.Trust;
 using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Membership;
@@ -40,6 +42,24 @@ internal sealed class GroupReplica(
 
     /// <summary>Null unless this node leads the group.</summary>
     public GroupLeader? Leader => _leader is { Value.IsOver: false } leader ? leader : null;
+
+    /// <summary>
+    /// The cluster's authority, if this node votes or has voted. It opens the files as a start does, and closes them.
+    /// </summary>
+    public static async Task<Authority?> FindAuthorityAsync(
+        string node,
+        ClusterDirectory directory,
+        TimeProvider time,
+        ILogger logger
+    )
+    {
+        // Without a tick, the replica neither leads nor sends.
+        await using var replica = new GroupReplica(node, directory, null!, null!, TimeSpan.Zero, time, logger);
+        replica._value = replica.Open();
+        return replica._value.ReadStored() is { } stored
+            ? JsonSerializer.Deserialize(stored, FileJson.Default.ClusterRecord)!.Authority
+            : null;
+    }
 
     /// <summary>One caller at a time.</summary>
     public async Task TickAsync(bool isLeaderKnown, Func<string, NodeState?> stateOf)

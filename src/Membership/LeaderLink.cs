@@ -180,7 +180,11 @@ internal sealed class LeaderLink(
         if (answer?.Addresses is { } known)
             addresses.Merge(known);
         if (answer?.ShutOut is { } removals)
+        {
             shutOut.Entries = removals;
+            addresses.Forget(removals.Where(removal => removal.Incarnation != heartbeat.Sender.Incarnation));
+        }
+
         return answer is { Version: { } version }
             ? new Found(
                 answer.Sender.Node,

@@ -25,8 +25,11 @@ internal sealed class ReplicaTransport(IGrainFactory grains, LiveNodes live)
 
     private Heartbeats HeartbeatsTo(string node) => _heartbeats.GetOrAdd(node, NewHeartbeats);
 
+    /// <summary>New names replace those of removed nodes, so the entries of nodes that are down go here.</summary>
     private Heartbeats NewHeartbeats(string node)
     {
+        foreach (var down in _heartbeats.Keys.Where(other => live.IsUp(node) && !live.IsUp(other)))
+            _heartbeats.TryRemove(down, out _);
         var grain = grains.GetGrain<INodeGrain>(node);
         return new Heartbeats(
             beats => live.IsUp(node) ? grain.HeartbeatAsync(beats) : Task.FromResult<AppendAnswer[]>([]),

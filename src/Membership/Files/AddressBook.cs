@@ -18,6 +18,7 @@ internal sealed class AddressBook
     private readonly string? _region;
     private readonly string? _bound;
     private volatile NodeAddress[] _entries;
+    private Dictionary<string, long> _removedAt = [];
 
     /// <param name="own">This node. Its stamp is raised if the book needs that.</param>
     /// <param name="known">What it knew when it last ran.</param>
@@ -48,6 +49,25 @@ internal sealed class AddressBook
         return found.Exists(entry => entry.Bound is not null) ? found : [];
     }
 
+    /// <summary>
+    /// Drops the entries of removed nodes, now and when others pass them on. A later node of such a name has a later
+    /// stamp.
+    /// </summary>
+    /// <param name="shutOut">All removed nodes that the ports refuse, without this one.</param>
+    public void Forget(IEnumerable<Removal> shutOut)
+    {
+        lock (_gate)
+            _removedAt = shutOut
+                .Where(removal => !removal.IsNameReused)
+                .GroupBy(
+                    removal => removal.Node,
+                    removal => removal.NotedAt.ToUnixTimeMilliseconds(),
+                    StringComparer.Ordinal
+                )
+                .ToDictionary(times => times.Key, times => times.Max(), StringComparer.Ordinal);
+        Merge([]);
+    }
+
     public void Merge(IEnumerable<NodeAddress> heard)
     {
         lock (_gate)
@@ -58,6 +78,7 @@ internal sealed class AddressBook
                     .Concat(heard)
                     .GroupBy(entry => entry.Node, StringComparer.Ordinal)
                     .Select(Newest)
+                    .Where(entry => entry.Stamp > RemovedAt(entry.Node))
                     .OrderByDescending(entry => (entry.Node == _node, entry.Stamp))
                     .Take(MaxEntries)
                     .OrderBy(entry => entry.Node, StringComparer.Ordinal),
@@ -75,8 +96,13 @@ internal sealed class AddressBook
             .ThenBy(entry => entry.Region, StringComparer.Ordinal)
             .ThenBy(entry => entry.Bound, StringComparer.Ordinal) // an entry wins against its copy without it
             .Last();
-        return newest.Node == _node && (newest.Address, newest.Region, newest.Bound) != (_address, _region, _bound)
-            ? new NodeAddress(_node, _address, newest.Stamp + 1, _region, _bound)
+        var isOutdated =
+            (newest.Address, newest.Region, newest.Bound) != (_address, _region, _bound)
+            || newest.Stamp <= RemovedAt(_node);
+        return newest.Node == _node && isOutdated
+            ? new NodeAddress(_node, _address, Math.Max(newest.Stamp, RemovedAt(_node)) + 1, _region, _bound)
             : newest;
     }
+
+    private long RemovedAt(string node) => _removedAt.GetValueOrDefault(node, long.MinValue);
 }

@@ -64,6 +64,13 @@ internal static partial class MembershipLog
     [LoggerMessage(9112, LogLevel.Information, "node {Node} was removed; the nodes refuse its certificate from now on")]
     public static partial void ShutOut(ILogger logger, string node);
 
+    [LoggerMessage(
+        9113,
+        LogLevel.Warning,
+        "this node's certificate ended on {Ended:u}; it has signed a new one, valid until {End:u}"
+    )]
+    public static partial void SignedItself(ILogger logger, DateTimeOffset ended, DateTimeOffset end);
+
     [LoggerMessage(9120, LogLevel.Information, "this node founds the membership group of region {Region}")]
     public static partial void FoundsRegion(ILogger logger, string region);
 }

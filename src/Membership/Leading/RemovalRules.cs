@@ -14,6 +14,9 @@ internal sealed record CatalogNode(string Name, Guid Incarnation, bool IsRemoved
 /// </summary>
 internal static class RemovalRules
 {
+    /// <summary>So many of the newest removals stay, however old they are.</summary>
+    public const int KeptRemovals = 256;
+
     /// <summary>How long the silo of a removed node may go on, so that its operator can stop it in order.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromMinutes(10);
 
@@ -36,10 +39,16 @@ internal static class RemovalRules
             .Select(row => new Removal(row.Name, row.Incarnation, now));
 
         // The catalog no longer has a removal whose name is reused, and after a lifetime no certificate needs it.
+        // But a former voter can sign itself a new one, so the newest stay longer.
         return
         [
             .. known
-                .Where(old => !old.IsNameReused || now - old.NotedAt <= Authority.NodeLifetime)
+                .Where(
+                    (old, index) =>
+                        !old.IsNameReused
+                        || now - old.NotedAt <= Authority.NodeLifetime
+                        || known.Count - index <= KeptRemovals
+                )
                 .Concat(added)
                 .Select(Advance),
         ];

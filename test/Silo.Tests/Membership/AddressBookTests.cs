@@ -21,6 +21,22 @@ public sealed class AddressBookTests
     }
 
     [Fact]
+    public void A_removed_node_does_not_come_back_with_an_old_book_but_a_successor_of_its_name_does()
+    {
+        NodeAddress[] old = [new("b", "b:1", 50)];
+        Removal[] removals = [new("b", Guid.NewGuid(), DateTimeOffset.FromUnixTimeMilliseconds(100), IsShutOut: true)];
+        var (book, successor) = (new AddressBook(new("a", "a:1", 1), old), new AddressBook(new("b", "b:1", 60), old));
+
+        book.Forget(removals);
+        book.Merge(old);
+        Assert.Null(book.Find("b"));
+
+        successor.Forget(removals);
+        book.Merge(successor.Entries);
+        Assert.Equal("b:1", book.Find("b"));
+    }
+
+    [Fact]
     public void A_restart_at_the_same_address_changes_nothing()
     {
         var before = new AddressBook(new("a", "a:1", 1), [new("b", "b:1", 2)]);

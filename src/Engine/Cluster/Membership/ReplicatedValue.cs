@@ -1,4 +1,5 @@
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
@@ -122,6 +123,17 @@ public sealed class ReplicatedValue : IAsyncDisposable
         {
             _ = CampaignAsync();
         }
+    }
+
+    /// <summary>
+    /// The newest value in this replica's files, which may be outdated or never commit; null if it has none.
+    /// </summary>
+    internal byte[]? ReadStored()
+    {
+        using var versions = _acceptor.Replica.ReadWholeLog().Store;
+        return versions.Get(ValueLeader.Key, Timestamp.Max, withValue: true) is { } newest
+            ? StoredValue.Read(newest.Value).Value.ToArray()
+            : null;
     }
 
     /// <summary>Removes old values from memory and from the log. Due now and then.</summary>

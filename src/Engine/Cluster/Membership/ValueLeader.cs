@@ -12,7 +12,7 @@ namespace GrainDb.Engine.Membership;
 /// </summary>
 public sealed class ValueLeader
 {
-    private static readonly byte[] Key = [(byte)'v'];
+    internal static readonly byte[] Key = [(byte)'v'];
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly RangeLeader _leader;
