@@ -30,8 +30,7 @@ internal sealed class ApiKeysApi(IApiKeyStore keys, TimeProvider time)
         AuditMiddleware.Describe(context, Describe(key));
         if (!await keys.TryAddAsync(key, unless: stored => stored.Count >= MaxKeys, deadline.Token))
             throw BadInput.Request(
-                $"The database has {MaxKeys} API keys, which is the limit. "
-                    + "Revoke those that have expired or are not used."
+                $"The database has {MaxKeys} valid API keys, which is the limit. Revoke those that are not used."
             );
         context.Response.Headers.CacheControl = Caching.NotStored;
         return TypedResults.Created((string?)null, ApiKeyView.Of(key) with { Key = secret });

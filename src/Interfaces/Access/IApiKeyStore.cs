@@ -24,6 +24,7 @@ internal interface IApiKeyStore
 
     /// <summary>
     /// Stores a key, unless the stored keys match <paramref name="unless"/>. A repetition has no further effect.
+    /// The same write removes keys that expired a week ago, and the next of the expired ones if that admits the key.
     /// </summary>
     /// <returns>Whether the key is stored.</returns>
     Task<bool> TryAddAsync(ApiKey key, Func<IReadOnlyList<ApiKey>, bool> unless, CancellationToken cancellationToken);

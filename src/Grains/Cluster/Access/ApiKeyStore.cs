@@ -1,5 +1,6 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Routing;
+using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Transactions;
 
@@ -9,8 +10,11 @@ namespace GrainDb.Grains.Access;
 /// API keys as rows of the catalog. Every node checks that range each second anyway, so a revocation needs no
 /// message of its own.
 /// </summary>
-internal sealed class ApiKeyStore(CatalogCache cache, MetaRequests meta) : IApiKeyStore
+internal sealed class ApiKeyStore(CatalogCache cache, MetaRequests meta, DatabaseTime time) : IApiKeyStore
 {
+    /// <summary>So long an expired key is listed, and tells an operator why a program is refused.</summary>
+    private static readonly TimeSpan KeptExpired = TimeSpan.FromDays(7);
+
     public TimeSpan Age => cache.Age;
 
     public ApiKey? Find(string id) => cache.Current?.ApiKeys.GetValueOrDefault(id);
@@ -36,17 +40,32 @@ internal sealed class ApiKeyStore(CatalogCache cache, MetaRequests meta) : IApiK
             var snapshot = await meta.RefreshAsync(cancellationToken);
             if (snapshot.ApiKeys.ContainsKey(key.Id))
                 return true;
-            if (unless(snapshot.ApiKeys.Values))
+            var expired = snapshot
+                .ApiKeys.Values.Where(old => old.HasExpired(time))
+                .OrderBy(old => old.ExpiresAt)
+                .ToList();
+            var removed = expired.FindAll(old => time.GetUtcNow() - old.ExpiresAt > KeptExpired);
+            List<MetaChange> rows = [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)];
+            if (IsRefused() && expired.Count > removed.Count)
+            {
+                removed.Add(expired[removed.Count]);
+                rows.Add(MetaChange.Put(MetaRows.RevokedKeysKey, snapshot.RevokedKeys.With(removed[^1].Id)));
+            }
+
+            if (IsRefused())
                 return false;
-            if (
-                await meta.TryChangeAsync(
-                    snapshot,
-                    snapshot.Catalog,
-                    [MetaChange.Put(MetaRows.ApiKeyPrefix + key.Id, key)],
-                    cancellationToken
-                )
-            )
+            rows.AddRange(removed.Select(old => MetaChange.Delete(MetaRows.ApiKeyPrefix + old.Id)));
+            if (await meta.TryChangeAsync(snapshot, snapshot.Catalog, rows, cancellationToken))
                 return true;
+
+            bool IsRefused() =>
+                unless([
+                    .. snapshot.ApiKeys.Values.ExceptBy(
+                        removed.Select(old => old.Id),
+                        each => each.Id,
+                        StringComparer.Ordinal
+                    ),
+                ]);
         }
     }
 
