@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using GrainDb.Engine.Jobs;
 using GrainDb.Grains.Hosting;
 
@@ -10,14 +9,14 @@ namespace GrainDb.Grains.Node;
 /// </summary>
 internal abstract class NodeMeter(NodeOptions node) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    private Meter? _meter;
+    private LivingGauges? _meter;
 
     public void Participate(ISiloLifecycle observer) =>
         observer.Subscribe(GetType().Name, NodeStage.Work, StartAsync, StopAsync);
 
     public void Dispose() => _meter?.Dispose();
 
-    protected abstract void Observe(Meter meter);
+    protected abstract void Observe(LivingGauges meter);
 
     private Task StartAsync(CancellationToken cancellationToken)
     {

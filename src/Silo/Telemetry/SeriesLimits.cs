@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using GrainDb.Engine.Jobs;
 using OpenTelemetry.Metrics;
 
 namespace GrainDb.Silo.Telemetry;
@@ -15,8 +16,14 @@ internal static class SeriesLimits
     /// <summary>Metrics whose labels multiply, or have names that users choose. They keep the default.</summary>
     private static readonly string[] Wide = ["graindb.operation", "graindb.saga.", "http.server.", "aspnetcore."];
 
+    /// <summary>Orleans' labels with a silo's address. Each start has a new one, whose series would stay.</summary>
+    private static readonly string[] OfOneStart = ["silo", "Destination"];
+
     public static MetricStreamConfiguration? Of(Instrument instrument) =>
-        Array.Exists(Wide, prefix => instrument.Name.StartsWith(prefix, StringComparison.Ordinal))
-            ? null
-            : new() { CardinalityLimit = Usual };
+        instrument.Tags?.FirstOrDefault(tag => tag.Key == LivingGauges.PlacesTag).Value is int places
+            ? new() { CardinalityLimit = places }
+        : instrument.Meter.Name == "Microsoft.Orleans"
+            ? new() { CardinalityLimit = Usual, ExcludedTagKeys = OfOneStart }
+        : Array.Exists(Wide, prefix => instrument.Name.StartsWith(prefix, StringComparison.Ordinal)) ? null
+        : new() { CardinalityLimit = Usual };
 }

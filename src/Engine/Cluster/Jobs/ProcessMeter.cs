@@ -8,5 +8,5 @@ internal static class ProcessMeter
     public static readonly Meter Meter = new("GrainDb");
 
     /// <summary>A meter for the metrics of one node, which must be disposed when that stops.</summary>
-    public static Meter OfNode(string node) => new(Meter.Name, version: null, tags: [new("node", node)]);
+    public static LivingGauges OfNode(string node) => new(node);
 }

@@ -52,19 +52,19 @@ internal sealed partial class IndexSupervisor(IndexContext context, LocalRanges 
     protected override Meter CreateMeter()
     {
         var meter = ProcessMeter.OfNode(context.Nodes.Self);
-        meter.CreateObservableGauge(
+        meter.Add(
             "graindb.index.lag",
             () => Measure(progress => context.LagOf(progress).TotalSeconds),
             "s",
             "How far an index is behind the present, at the node that keeps it."
         );
-        meter.CreateObservableGauge(
+        meter.Add(
             "graindb.index.building",
             () => Measure(progress => progress.IsBuilt ? 0 : 1),
             "{index}",
             "1 while an index is being built, at the node that keeps it."
         );
-        meter.CreateObservableGauge(
+        meter.Add(
             "graindb.index.defined",
             () => (context.Catalog.Current?.Indexes.Values ?? []).Select(index => Of(index, 1)),
             "{index}",

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
@@ -13,7 +14,7 @@ internal sealed class BackupInstruments(NodeOptions node, CatalogCache catalog) 
 {
     private readonly NodeOptions _node = node;
 
-    protected override void Observe(Meter meter)
+    protected override void Observe(LivingGauges meter)
     {
         meter.CreateObservableGauge(
             "graindb.backup.last_success",

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Eventual;
 using GrainDb.Engine.Feeds;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.State;
@@ -23,7 +24,7 @@ internal sealed class NodeInstruments(
     DatabaseTime time
 ) : NodeMeter(node)
 {
-    protected override void Observe(Meter meter)
+    protected override void Observe(LivingGauges meter)
     {
         meter.CreateObservableGauge(
             "graindb.range.unavailable",
@@ -41,7 +42,7 @@ internal sealed class NodeInstruments(
             "{record}",
             "The largest number of records that a voter of a range led here still lacks."
         );
-        meter.CreateObservableGauge(
+        meter.Add(
             "graindb.range.hot_key",
             HotKeys,
             "1",
@@ -105,7 +106,7 @@ internal sealed class NodeInstruments(
             "{timestamp}",
             "Timestamps refused because they were too far in the future."
         );
-        meter.CreateObservableGauge(
+        meter.Add(
             "graindb.clock.offset",
             () =>
                 clocks.Verdict.Offsets.Select(offset => new Measurement<double>(

@@ -1,4 +1,4 @@
-using System.Diagnostics.Metrics;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
 using GrainDb.Grains.Hosting;
@@ -21,7 +21,7 @@ internal sealed class RangeAvailability(NodeOptions node, ReplicaHost host, Cata
     /// <summary>Ranges of the whole cluster that have no majority of replicas on live nodes.</summary>
     public int WithoutQuorum => catalog.Current?.Ranges.Count(LacksQuorum) ?? 0;
 
-    protected override void Observe(Meter meter)
+    protected override void Observe(LivingGauges meter)
     {
         meter.CreateObservableGauge(
             "graindb.range.without_leader",

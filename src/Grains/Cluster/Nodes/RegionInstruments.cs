@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replicas;
@@ -28,7 +29,7 @@ internal sealed class RegionInstruments(
 {
     private readonly string _node = node.Name;
 
-    protected override void Observe(Meter meter)
+    protected override void Observe(LivingGauges meter)
     {
         meter.CreateObservableGauge(
             "graindb.region.reachable",
