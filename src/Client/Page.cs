@@ -3,8 +3,8 @@ namespace GrainDb.Client;
 /// <summary>One page of a scan.</summary>
 /// <typeparam name="T">Type of the values.</typeparam>
 /// <param name="Items">
-/// Its entries. They can be fewer than the limit before the last page too: if they are large, or if the keyspace is
-/// partitioned by hash.
+/// Its entries. They can be fewer than the limit before the last page too, or none: if they are large, if half of the
+/// time limit is over, or if the keyspace is partitioned by hash.
 /// </param>
 /// <param name="Cursor">
 /// Gives the next page of the same range, also in another process; null on the last page.

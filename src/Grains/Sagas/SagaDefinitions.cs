@@ -178,16 +178,10 @@ internal sealed class SagaDefinitions(
             KeysOnly: true,
             ResumeKey: null
         );
-        var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, default, budget.Left, cancellationToken);
+        var page = await ReadFirstAsync(query, default, budget, cancellationToken);
         if (page.Failure is { Code: ErrorCode.RegionUnreachable })
         {
-            var fromReader = await keys.ScanAsync(
-                SystemKeyspaces.Sagas,
-                query,
-                FromReader,
-                budget.Left,
-                cancellationToken
-            );
+            var fromReader = await ReadFirstAsync(query, FromReader, budget, cancellationToken);
             var versions = _known
                 .Keys.Where(known => known.Name == name)
                 .Select(known => known.Version)
@@ -289,6 +283,23 @@ internal sealed class SagaDefinitions(
             [.. page.Items.Select(item => ToStored(NameOf(item.Key), VersionOf(item.Key), item.Value))],
             page.ResumeKey
         );
+    }
+
+    /// <summary>A page that is late can end before its first key.</summary>
+    private async Task<ScanResult> ReadFirstAsync(
+        ScanQuery query,
+        ReadConsistency consistency,
+        TimeBudget budget,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            var page = await keys.ScanAsync(SystemKeyspaces.Sagas, query, consistency, budget.Left, cancellationToken);
+            if (page is not { Failure: null, Items: [], ResumeKey: { } resume })
+                return page;
+            query = query with { AsOf = page.ReadTimestamp, ResumeKey = resume };
+        }
     }
 
     private static Failure Unusable(IEnumerable<string> problems) =>

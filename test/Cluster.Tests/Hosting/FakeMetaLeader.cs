@@ -132,16 +132,23 @@ internal sealed class FakeMetaLeader : SilentRange
         Interfere();
     }
 
-    /// <summary>A second keyspace, with one range.</summary>
-    public void AddKeyspace(KeyspaceState state, RangeId only)
+    /// <summary>A second keyspace, with these ranges.</summary>
+    public void AddKeyspace(KeyspaceState state, params RangeId[] ranges)
     {
         _rows[MetaRows.KeyspaceKey("second")] = MetaRows.Encode(
             new KeyspaceRow(new KeyspaceDescriptor { Name = "second" }, state)
         );
-        _rows[MetaRows.RangeKey(only)] = MetaRows.Encode(
-            new RangeDescriptor(only, "second", [], null, Generation: 1, FakeRanges.On("n1", "n2", "n3"))
-        );
+        foreach (var (index, id) in ranges.Index())
+        {
+            var (start, end) = (index == 0 ? [] : Border(index), index == ranges.Length - 1 ? null : Border(index + 1));
+            _rows[MetaRows.RangeKey(id)] = MetaRows.Encode(
+                new RangeDescriptor(id, "second", start, end, Generation: 1, FakeRanges.On("n1", "n2", "n3"))
+            );
+        }
+
         Interfere();
+
+        static byte[] Border(int index) => [(byte)(index >> 8), (byte)index];
     }
 
     /// <summary>So many of the next calls find nobody who leads the range.</summary>

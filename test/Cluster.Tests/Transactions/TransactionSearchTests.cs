@@ -38,6 +38,25 @@ public sealed class TransactionSearchTests
     }
 
     [Fact]
+    public async Task Any_number_of_idle_ranges_is_woken()
+    {
+        RangeId[] idle = [.. Enumerable.Range(100, 1500).Select(id => new RangeId(id))];
+        _ranges.Meta.AddKeyspace(KeyspaceState.Active, idle);
+        var woken = Task.WhenAny(idle.Select(range => _ranges.Leader(range).Woken.Task));
+        _ranges.Memories = new TransactionMemories(
+            Timestamp.Zero,
+            IsAborted: false,
+            [FakeRanges.Left, FakeRanges.Right]
+        );
+        var finding = FindAsync();
+        await Task.WhenAny(woken, finding).WaitAsync(Hanging.Limit, TestContext.Current.CancellationToken);
+
+        _ranges.Memories = _ranges.Memories with { Asked = idle };
+
+        Assert.Equal(TransactionStatus.Aborted, (await _ranges.PassTimeAsync(finding, stepMs: 20))!.Status);
+    }
+
+    [Fact]
     public async Task A_range_that_is_deleted_during_the_search_is_not_waited_for()
     {
         _ranges.Memories = new TransactionMemories(Timestamp.Zero, IsAborted: false, [FakeRanges.Left]);

@@ -77,7 +77,8 @@ public sealed partial class TransactionCoordinator
 
             if (page.ResumeKey is not { } resume)
                 break;
-            if (items.Count == query.Limit || bytes <= 0 || (page.Items.Count == 0 && filter is not null))
+            var isLate = budget.Elapsed >= budget.Left;
+            if (items.Count == query.Limit || bytes <= 0 || isLate || (page.Items.Count == 0 && filter is not null))
                 return Page(resume);
             (start, end) = query.Reverse ? (start, resume) : (resume, end);
         }

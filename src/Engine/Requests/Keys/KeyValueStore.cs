@@ -250,7 +250,7 @@ internal sealed class KeyValueStore(
         CancellationToken cancellationToken
     ) => ScanAsync(keyspace, query, values: null, consistency, timeout, cancellationToken);
 
-    /// <summary>With a filter the page also ends after half of the time.</summary>
+    /// <summary>The page also ends after half of the time.</summary>
     public ValueTask<ScanResult> ScanAsync(
         string keyspace,
         ScanQuery query,

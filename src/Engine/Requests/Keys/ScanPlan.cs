@@ -50,8 +50,8 @@ internal sealed class ScanPlan
     /// <summary>Of a query: its filter, whose number of keys is that of all ranges together.</summary>
     public ValueFilter? Values { get; init; }
 
-    /// <summary>With <see cref="Values"/>: the page ends when this time is over.</summary>
-    public TimeBudget PageTime { get; init; }
+    /// <summary>When this time is over, the page ends after its present range, even if it is empty.</summary>
+    public TimeBudget? PageTime { get; init; }
 
     /// <summary>Whether this node evaluates <see cref="Values"/>, because a node of 0.4.0 would misread them.</summary>
     public bool SiftsHere { get; init; }
@@ -231,8 +231,7 @@ internal sealed class ScanPlan
         return new RowSieve(scan.Values).Sift(page, scan, _map.Keyspace.Partitioning);
     }
 
-    private bool IsSpent(QueryFigures figures) =>
-        Values is not null && (figures.Keys >= Values.MaxKeys || PageTime.IsOver);
+    private bool IsSpent(QueryFigures figures) => figures.Keys >= Values?.MaxKeys || PageTime?.IsOver == true;
 
     private bool IsExhausted => _end is not null && _start.AsSpan().SequenceCompareTo(_end) >= 0;
 }

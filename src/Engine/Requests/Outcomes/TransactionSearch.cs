@@ -34,11 +34,9 @@ internal sealed class TransactionSearch(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Idle ranges that are woken to be asked. Of a database with more nobody can tell before the deadline.
+    /// Idle ranges that are woken at a time, to be asked. They stay awake, so a search that runs out of time leaves
+    /// fewer to the next.
     /// </summary>
-    private const int MaxWakes = 1024;
-
-    /// <summary>Of these at a time.</summary>
     private const int MaxWakesAtOnce = 64;
 
     /// <summary>
@@ -368,7 +366,7 @@ internal sealed class TransactionSearch(
             var reachable = missing
                 .Where(range => snapshot?.FindRange(range) is not { } found || nodes.FindCutOff(found) is null)
                 .ToList();
-            if (reachable.Count == 0 || !all || missing.Count > MaxWakes || budget.Left <= Pause)
+            if (reachable.Count == 0 || !all || budget.Left <= Pause)
             {
                 var knowsRanges = snapshot is not null || RoutingFaults.AssumeAllAsked;
                 return new(Timestamp.Zero, IsAborted: false, isPrepared, knowsRanges && missing.Count == 0);

@@ -20,6 +20,20 @@ public sealed class TransactionCoordinatorTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
+    public void A_scan_over_slow_ranges_ends_its_pages_in_time()
+    {
+        _cluster.Put("ordered", "z", "last");
+        _node.Reach.BeforeScan = () => Task.Delay(Timeout * 0.6, _node.Time);
+        var all = new ScanQuery(default, End: null, Timestamp.Zero, 5, Reverse: false, KeysOnly: false, null);
+        var one = _node.Begin();
+
+        var first = Run(() => one.ScanAsync("ordered", all, Timeout, default).AsTask());
+
+        Assert.True(first is { Failure: null, Items: [], ResumeKey: not null });
+        Assert.Equal(["z=last"], ScanAll(one, "ordered", all, limit: 5));
+    }
+
+    [Fact]
     public void Own_writes_are_read_and_nobody_else_sees_them()
     {
         _cluster.Put("ordered", "a", "old");

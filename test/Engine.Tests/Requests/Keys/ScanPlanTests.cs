@@ -68,6 +68,32 @@ public sealed class ScanPlanTests
         Assert.Equal(PagingLeader.Present, page.ReadTimestamp);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_page_whose_time_is_over_ends_after_an_empty_range(bool reverse)
+    {
+        using var cluster = new TransactionCluster(seed: 1);
+        cluster.Put("ordered", reverse ? "a" : "z", "only");
+        var (node, map) = (cluster.NextNode(), cluster.MapOf("ordered"));
+        var (query, counts) = (Query(limit: 5) with { Reverse = reverse }, new List<int>());
+        do
+        {
+            var page = cluster.Run(node, () =>
+                new ScanPlan(map, query, ReadConsistency.Linearizable, node.Context, new Leaders(node))
+                {
+                    PageTime = node.Context.Budget(TimeSpan.Zero),
+                }
+                    .RunAsync(CancellationToken.None)
+                    .AsTask()
+            );
+            counts.Add(page.Items.Count);
+            query = query with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+        } while (query.ResumeKey is not null);
+
+        Assert.Equal([0, 0, 1], counts);
+    }
+
     private static bool MissesAWrite(int seed, string keyspace, bool reverse, bool hearsClocks)
     {
         using var cluster = Filled(seed, keyspace);

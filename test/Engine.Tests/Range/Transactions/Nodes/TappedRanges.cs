@@ -27,6 +27,9 @@ internal sealed class TappedRanges(TransactionRanges ranges, SimulatedProcess pr
     /// <summary>Calls that the node still makes: it dies of the next one.</summary>
     public int CallsLeft { get; set; } = int.MaxValue;
 
+    /// <summary>What each scan waits for, as for a range that is idle.</summary>
+    public Func<Task>? BeforeScan { get; set; }
+
     /// <summary>Parts of transactions that their ranges still refuse, as after a split.</summary>
     public int SplitsLeft { get; set; }
 
@@ -55,12 +58,17 @@ internal sealed class TappedRanges(TransactionRanges ranges, SimulatedProcess pr
         CancellationToken cancellationToken
     ) => CallAsync(() => ranges.ReadAsync(keyspace, request, timeout, cancellationToken));
 
-    public ValueTask<ScanResult> ScanAsync(
+    public async ValueTask<ScanResult> ScanAsync(
         string keyspace,
         RangeScan request,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => CallAsync(() => ranges.ScanAsync(keyspace, request, timeout, cancellationToken));
+    )
+    {
+        if (BeforeScan is { } waking)
+            await waking();
+        return await CallAsync(() => ranges.ScanAsync(keyspace, request, timeout, cancellationToken));
+    }
 
     public ValueTask<Failure?> RefreshAsync(
         RangeId range,
