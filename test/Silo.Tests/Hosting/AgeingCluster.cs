@@ -95,12 +95,13 @@ internal sealed class AgeingCluster : IAsyncDisposable
         {
             using var request = new HttpRequestMessage(method, UrlOf(node) + path);
             request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
-            using var answer = await _http.SendAsync(request, Token);
-            text = await answer.Content.ReadAsStringAsync(Token);
-            Assert.True(
-                answer.IsSuccessStatusCode || answer.StatusCode == HttpStatusCode.ServiceUnavailable,
-                $"{method} {path}: {text}"
-            );
+
+            // Buffering the answer would fill the shared pools of arrays, which count as heap.
+            using var answer = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Token);
+            using var reader = new StreamReader(await answer.Content.ReadAsStreamAsync(Token));
+            text = await reader.ReadToEndAsync(Token);
+            if (!answer.IsSuccessStatusCode && answer.StatusCode != HttpStatusCode.ServiceUnavailable)
+                Assert.Fail($"{method} {path}: {text}");
             return answer.IsSuccessStatusCode;
         }
     }

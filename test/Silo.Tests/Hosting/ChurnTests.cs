@@ -140,7 +140,9 @@ public sealed class ChurnTests : IAsyncDisposable
         {
             await PostAsync(
                 "orders",
-                $$$"""{"id":"{{{id}}}","customer":"Ada","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"}}"""
+                $$$"""
+                {"id":"{{{id}}}","customer":"Ada","lines":[{"sku":"apple","quantity":1}],"payment":{"account":"ada"}}
+                """
             );
             Assert.Equal("completed", (await GetAsync($"orders/{id}?wait=50s")).GetProperty("status").GetString());
         }
@@ -203,7 +205,7 @@ public sealed class ChurnTests : IAsyncDisposable
         return measures;
     }
 
-    /// <summary>The last operations that have ended are kept on purpose, and ten rounds do not reach their limit.</summary>
+    /// <summary>Without operations: the last 20 splits stay on purpose, and two rounds have fewer.</summary>
     private async Task<List<string>> CatalogRowsAsync()
     {
         var all = new ScanQuery(
