@@ -173,10 +173,11 @@ public sealed class ChurnTests : IAsyncDisposable
                 .Select(range => range.GetProperty("id").GetInt64()),
         ];
 
+    /// <summary>The first and the last range of a keyspace never go.</summary>
     private async Task<bool> IsAtRestAsync() =>
         (await GetAsync("sagas")).GetProperty("items").GetArrayLength() == 0
         && (await GetAsync("count/default?prefix=workers/")).GetProperty("count").GetInt32() == 0
-        && (!EmptyRangesGo || await RangesOfWindowAsync() is [_]);
+        && (!EmptyRangesGo || (await RangesOfWindowAsync()).Count <= 2);
 
     private async Task<Measure[]> MeasureAsync()
     {
