@@ -27,6 +27,9 @@ internal static class KeyspacePlans
             )
             .ToList();
 
+        static byte[] RingKeyOf(RangeDescriptor range, byte[] start) =>
+            start.AsSpan().SequenceEqual(range.Start) ? range.RingKey : start;
+
         // The parts have no ids yet. The placement needs ids only to tell them apart.
         var ruled = parts
             .Select(
@@ -34,7 +37,7 @@ internal static class KeyspacePlans
                     new RuledRange(
                         new RingRange(
                             new RangeId(index),
-                            RingRange.TokenOf(name, changed.Partitioning, part.Start),
+                            RingRange.TokenOf(name, changed.Partitioning, RingKeyOf(part.Range, part.Start)),
                             [.. part.Range.Nodes]
                         ),
                         changed.Regions?.RuleFor(part.Start) ?? new HomeRule("", region)

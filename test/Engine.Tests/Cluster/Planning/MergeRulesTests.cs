@@ -152,6 +152,10 @@ public sealed class MergeRulesTests
         var plan = new RecoveryPlan(Snapshot, new([], null), new Dictionary<string, Interfaces.Nodes.NodeReport>());
 
         Assert.Equal([next.Id], plan.FindAncestors(At("d"), stranded));
+
+        // A sealed replica is no reason to leave them there. But a successor may have deleted them since.
+        Assert.Equal([next.Id], plan.FindTaker(At("d"), stranded));
+        Assert.Empty(plan.FindTaker(At("d") with { Id = new(Snapshot.Catalog.SkippedFrom![^1] + 1) }, stranded));
     }
 
     private static string Text(byte[] key) => Encoding.UTF8.GetString(key);

@@ -384,7 +384,7 @@ internal sealed class RangeRecovery(
         RangeDescriptor[] parts
     ) => plan.HoldersOf(holder).Select(node => (node, new RemainsSurvey(holder, parts, Window: null)));
 
-    /// <summary>Gives ranges without a source the replica of an ancestor that still has their keys.</summary>
+    /// <summary>Gives ranges the replica of another range that has their keys, if they need that.</summary>
     private async Task<List<StrandedRange>> InheritAsync(
         RecoveryPlan plan,
         List<StrandedRange> stranded,
@@ -393,8 +393,10 @@ internal sealed class RangeRecovery(
     )
     {
         var ancestors = stranded
-            .Where(each => each.Source is null)
-            .SelectMany(each => plan.FindAncestors(each.Range, all), (each, holder) => (holder, each.Range))
+            .SelectMany(
+                each => each.Source is null ? plan.FindAncestors(each.Range, all) : plan.FindTaker(each.Range, all),
+                (each, holder) => (holder, each.Range)
+            )
             .GroupBy(pair => pair.holder, pair => pair.Range);
         var inherited = (
             await SurveyAsync(ancestors.SelectMany(parts => AskAll(plan, parts.Key, [.. parts])), cancellationToken)

@@ -168,19 +168,26 @@ internal sealed class RecoveryPlan(
                     .Successions.Where(row => snapshot.FindSuccessor(row.Successor)?.Id == range.Id)
                     .Select(row => row.Holder)
             )
-            .Union(
-                stranded
-                    .Where(each => each.Source is not null)
-                    .Select(each => each.Range)
-                    .Where(other =>
-                        snapshot.Catalog.SkippedFrom is not null
-                        && other.Keyspace == range.Keyspace
-                        && RuleCuts.KeyOrder.Compare(other.Start, range.Start) > 0
-                    )
-                    .OrderBy(other => other.Start, RuleCuts.KeyOrder)
-                    .Take(1)
-                    .Select(other => other.Id)
-            );
+            .Union(FindTaker(range, stranded));
+
+    /// <summary>
+    /// The next range, if a lost catalog may have given it a range's interval. Keys that it has there were written
+    /// after that range was sealed, so they count even if the range has a source. A range that is younger than the
+    /// catalog's recovery has served the interval since, and may have deleted them.
+    /// </summary>
+    public IEnumerable<RangeId> FindTaker(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
+        snapshot.Catalog.SkippedFrom is [.., var skipped]
+        && range.Id.Value < skipped
+        && range is { Start: [_, ..], End: { } end }
+        && !MergeRules.IsFixedStart(snapshot.FindKeyspace(range.Keyspace)!.Keyspace, end)
+            ? stranded
+                .Where(each => each.Source is not null && each.Range.Keyspace == range.Keyspace)
+                .Select(each => each.Range)
+                .Where(other => RuleCuts.KeyOrder.Compare(other.Start, range.Start) > 0)
+                .OrderBy(other => other.Start, RuleCuts.KeyOrder)
+                .Take(1)
+                .Select(other => other.Id)
+            : [];
 
     public static bool MayBeSplitOff(RangeDescriptor range, RangeDescriptor other) =>
         other.Keyspace == range.Keyspace
