@@ -127,6 +127,28 @@ internal sealed class ForcedFailover(
         CancellationToken cancellationToken
     )
     {
+        try
+        {
+            return await SwitchAllAsync(request, upTo, cancellationToken);
+        }
+        catch (GrainDbException refusal) when (view.Current is { } known && FindDone(known, request, upTo) is not null)
+        {
+            throw new GrainDbException(
+                Failure.Unknown(
+                    ErrorCode.OutcomeUnknown,
+                    $"some ranges are failed over at {upTo}. Repeat the request with that timestamp, because another "
+                        + $"one tears transactions. It stopped for this reason: {refusal.Failure.Detail}"
+                )
+            );
+        }
+    }
+
+    private async Task<OperationView> SwitchAllAsync(
+        FailoverRequest request,
+        Timestamp upTo,
+        CancellationToken cancellationToken
+    )
+    {
         while (true)
         {
             var (snapshot, plan) = await PlanAsync(request, cancellationToken);
@@ -243,7 +265,15 @@ internal sealed class ForcedFailover(
         }
 
         var sources = FindSources(plan, choice, upTo, request);
-        return nodes.Health.Up.Any(plan.IsInOldHome) && sources.Any(source => source.Oldest.Add(GcMargin) > upTo)
+        if (!nodes.Health.Up.Any(plan.IsInOldHome))
+            return sources;
+        if (plan.TakeFirst(sources, options.ReplacedAtOnce).Count < sources.Count)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"{sources.Count} ranges take several steps, and region {request.Region} could commit transactions "
+                    + "between them that would be torn. Stop its nodes first, or use a planned failover"
+            );
+        return sources.Any(source => source.Oldest.Add(GcMargin) > upTo)
             ? throw Failed(
                 ErrorCode.PlanOutdated,
                 $"region {request.Region} answers, and may soon collect the versions at {upTo}. "
