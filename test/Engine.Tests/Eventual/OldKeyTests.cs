@@ -80,6 +80,21 @@ public sealed class OldKeyTests
         Assert.Single(trio.StateAt("node1", "k").Siblings);
     }
 
+    [Fact]
+    public void So_does_one_whose_client_has_a_short_context_from_a_new_replica()
+    {
+        var trio = new EventualTrio();
+        trio.Isolate("node3");
+        var old = trio.Write("node1", Put(Invented(1000)), EventualLevel.Quorum);
+        trio.Write("node1", Delete with { Context = old.Context }, EventualLevel.Quorum);
+        var added = trio.Write("node3", Put(default), EventualLevel.One);
+        trio.Heal();
+
+        Assert.Null(trio.Write("node1", Delete with { Context = added.Context }, EventualLevel.All).Failure);
+
+        Assert.All(trio.StateAt("node3", "k").Siblings, sibling => Assert.True(sibling.IsTombstone));
+    }
+
     private static byte[] Invented(int first) =>
         new CausalContext(
             VersionVector.Of(Enumerable.Range(first, 127).Select(replica => new Dot(CausalHistory.Actor(replica), 1))),

@@ -17,9 +17,6 @@ namespace GrainDb.Engine.Eventual;
 /// </content>
 public sealed partial class EventualReplica
 {
-    /// <summary>A reader of a key that is near its limit of actors gets a longer context.</summary>
-    private const int ShortContextBytes = 1024;
-
     /// <summary>Stands for the answer of a merge that has filled its batch, and goes on in the next.</summary>
     private static readonly MergeAnswer Unfinished = new(EventualOutcome.Unable, "");
 
@@ -152,9 +149,7 @@ public sealed partial class EventualReplica
     {
         ArgumentNullException.ThrowIfNull(write);
         var isType = CrdtReading.IsCrdt(Options.Policy);
-        var mayLack = isType
-            ? write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove
-            : write.Context.Length > ShortContextBytes;
+        var mayLack = !isType || write.Kind == EventualWriteKind.Delete || write.Operation?.Action == CrdtAction.Remove;
         if (
             !mayLack
             || write.Context.IsEmpty
