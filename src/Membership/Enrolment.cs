@@ -78,7 +78,8 @@ internal sealed class Enrolment(
     {
         if (await GroupReplica.FindAuthorityAsync(self.Node, directory, time, logger) is not { } authority)
             return null;
-        var signed = Sign(authority, CertificateHolder.Of(ended.Certificate).Incarnation ?? self.Incarnation);
+        var holder = CertificateHolder.Of(ended.Certificate);
+        var signed = Sign(authority, holder.Incarnation ?? self.Incarnation, holder.IssuedAt);
         if (signed.End <= time.GetUtcNow())
             throw new StartRefusedException(
                 $"the cluster's authority ended on {signed.End.UtcDateTime:u}; if the clock is right, stop all nodes, "
@@ -88,12 +89,12 @@ internal sealed class Enrolment(
         return directory.Certificate = signed;
     }
 
-    private NodeCertificate Sign(Authority authority, Guid? incarnation)
+    private NodeCertificate Sign(Authority authority, Guid? incarnation, DateTimeOffset? admittedAt = null)
     {
         using var key = Authority.NewKey();
         var (publicKey, now) = (key.ExportSubjectPublicKeyInfo(), time.GetUtcNow());
         return NodeCertificate.Of(
-            authority.Issue(self.Node, publicKey, options.CertificateHosts, now, incarnation),
+            authority.Issue(self.Node, publicKey, options.CertificateHosts, now, incarnation, admittedAt),
             key
         );
     }

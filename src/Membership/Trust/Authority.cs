@@ -21,7 +21,7 @@ internal sealed record Authority(string Certificate, string Key)
     /// <summary>
     /// All certificates begin here. So a node whose clock is ahead signs none that the others refuse as not valid yet.
     /// </summary>
-    private static readonly DateTimeOffset Beginning = DateTimeOffset.UnixEpoch.AddDays(1);
+    public static readonly DateTimeOffset Beginning = DateTimeOffset.UnixEpoch.AddDays(1);
 
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
     private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
@@ -73,7 +73,8 @@ internal sealed record Authority(string Certificate, string Key)
         byte[] publicKey,
         IEnumerable<string> hosts,
         DateTimeOffset now,
-        Guid? incarnation = null
+        Guid? incarnation = null,
+        DateTimeOffset? admittedAt = null
     )
     {
         using var issuer = X509Certificate2.CreateFromPem(Certificate, Key);
@@ -104,7 +105,7 @@ internal sealed record Authority(string Certificate, string Key)
         var end = new DateTimeOffset(issuer.NotAfter);
         using var certificate = request.Create(
             issuer,
-            Beginning,
+            admittedAt ?? Beginning,
             now + NodeLifetime < end ? now + NodeLifetime : end,
             RandomNumberGenerator.GetBytes(SerialBytes)
         );

@@ -5,7 +5,10 @@ namespace GrainDb.Membership.Trust;
 /// <summary>Whom a node's certificate names.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="Incarnation">Its data directory; null if the node or the leader was of an earlier version.</param>
-/// <param name="IssuedAt">When the certificate was made, by the clock of the leader.</param>
+/// <param name="IssuedAt">
+/// When a leader last signed for the node, by its clock. A certificate that a voter has signed itself begins then, so
+/// that a removal since still covers it.
+/// </param>
 internal sealed record CertificateHolder(string Node, Guid? Incarnation, DateTimeOffset IssuedAt)
 {
     /// <summary>The subject's attribute <c>serialNumber</c>, which has the incarnation.</summary>
@@ -17,10 +20,11 @@ internal sealed record CertificateHolder(string Node, Guid? Incarnation, DateTim
             .SubjectName.EnumerateRelativeDistinguishedNames()
             .FirstOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == IncarnationOid)
             ?.GetSingleElementValue();
+        var begins = new DateTimeOffset(certificate.NotBefore);
         return new(
             NodeCertificate.NodeOf(certificate),
             Guid.TryParse(text, out var incarnation) ? incarnation : null,
-            new DateTimeOffset(certificate.NotAfter) - Authority.NodeLifetime
+            begins > Authority.Beginning ? begins : new DateTimeOffset(certificate.NotAfter) - Authority.NodeLifetime
         );
     }
 }

@@ -64,6 +64,20 @@ public sealed class EndedCertificateTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_earlier_directory_of_a_removed_voter_cannot_sign_its_way_back()
+    {
+        var (a, _, c) = await _members.ThreeVotersAsync();
+        await AgeAsync(c);
+        var removal = new Removal("c", Guid.NewGuid(), TimeProvider.System.GetUtcNow().AddDays(-1), IsShutOut: true);
+
+        c = await _members.StartAsync("c", a, tokenFile: "");
+
+        var signed = c.Directory.Certificate!;
+        Assert.True(signed.End > TimeProvider.System.GetUtcNow());
+        Assert.NotNull(RemovalRules.FindObjection([removal], c.Self, CertificateHolder.Of(signed.Certificate)));
+    }
+
+    [Fact]
     public void The_newest_removals_outlive_the_certificates_that_a_leader_has_signed()
     {
         var removals = Enumerable
