@@ -10,8 +10,8 @@ namespace GrainDb.Silo.Tests.Hosting;
 
 /// <summary>
 /// What is made for a thing goes with it. Each round makes several things of each kind with new names, and ends them.
-/// So a leak of any kind is larger than the slack of its measure. Node a runs throughout. The test runs alone, because
-/// the heap and the metrics belong to the process.
+/// So a leak of any kind is larger than the slack of its count; the heap shows only large ones. Node a runs throughout.
+/// The test runs alone, because the heap and the metrics belong to the process.
 /// </summary>
 [Collection(nameof(EmbeddedComebackTests))]
 public sealed class ChurnTests : IAsyncDisposable
@@ -28,9 +28,6 @@ public sealed class ChurnTests : IAsyncDisposable
     private static readonly TimeSpan RestWithin = TimeSpan.FromMinutes(4);
 
     private readonly AgeingCluster _cluster = new();
-
-    /// <summary>While it is false, each round deletes the window's keyspace.</summary>
-    private static bool EmptyRangesGo => false;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -151,7 +148,7 @@ public sealed class ChurnTests : IAsyncDisposable
     /// <summary>Keys that rise with time fill several ranges, and expire before the next round.</summary>
     private async Task SlideWindowAsync(int round)
     {
-        if (round == 1 || !EmptyRangesGo)
+        if (round == 1)
             await PutAsync("keyspaces/window", """{"retention":"1m"}""");
         var (known, value) = ((await RangesOfWindowAsync()).Max(), $"\"{new string('x', 100_000)}\"");
         for (var key = 0; key < 30; key++)
@@ -161,8 +158,6 @@ public sealed class ChurnTests : IAsyncDisposable
             Hanging.Limit,
             "the window is not split"
         );
-        if (!EmptyRangesGo)
-            await DeleteAsync("keyspaces/window?confirm=window");
     }
 
     private async Task<List<long>> RangesOfWindowAsync() =>
@@ -177,7 +172,7 @@ public sealed class ChurnTests : IAsyncDisposable
     private async Task<bool> IsAtRestAsync() =>
         (await GetAsync("sagas")).GetProperty("items").GetArrayLength() == 0
         && (await GetAsync("count/default?prefix=workers/")).GetProperty("count").GetInt32() == 0
-        && (!EmptyRangesGo || (await RangesOfWindowAsync()).Count <= 2);
+        && (await RangesOfWindowAsync()).Count <= 2;
 
     private async Task<Measure[]> MeasureAsync()
     {
