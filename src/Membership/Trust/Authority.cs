@@ -19,7 +19,7 @@ internal sealed record Authority(string Certificate, string Key)
     private const int SerialBytes = 16;
 
     /// <summary>
-    /// All certificates begin here. So a node whose clock is ahead signs none that the others refuse as not valid yet.
+    /// A leader's certificates begin here. So one whose clock is ahead signs none that others refuse as not valid yet.
     /// </summary>
     public static readonly DateTimeOffset Beginning = DateTimeOffset.UnixEpoch.AddDays(1);
 
@@ -68,6 +68,7 @@ internal sealed record Authority(string Certificate, string Key)
     /// <param name="hosts">Names and addresses under which clients reach the node.</param>
     /// <param name="now">The time.</param>
     /// <param name="incarnation">The node's data directory; null if the node does not tell it.</param>
+    /// <param name="admittedAt">If a voter signs for itself: its <see cref="CertificateHolder.IssuedAt"/>.</param>
     public string Issue(
         string node,
         byte[] publicKey,
