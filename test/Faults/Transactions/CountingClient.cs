@@ -18,7 +18,7 @@ internal sealed class CountingClient(TransactionLoad load, int number)
     {
         var rows = (_counts++ % 3) switch
         {
-            0 => Items(await load.SendAsync(HttpMethod.Get, node, $"kv/{TransactionLoad.Bank}?limit=1000")),
+            0 => await ScanAsync(node, "kv"),
             1 => await InteractivelyAsync(node),
             _ => await InOneRequestAsync(node),
         };
@@ -39,9 +39,7 @@ internal sealed class CountingClient(TransactionLoad load, int number)
         var begun = await load.SendAsync(HttpMethod.Post, node, "txn", """{"readOnly":true}""");
         if (!begun.IsDone)
             return null;
-        var rows = Items(
-            await load.SendAsync(HttpMethod.Get, node, $"txn/{begun.Text("id")}/kv/{TransactionLoad.Bank}?limit=1000")
-        );
+        var rows = await ScanAsync(node, $"txn/{begun.Text("id")}/kv");
         await load.SendAsync(HttpMethod.Post, node, $"txn/{begun.Text("id")}/rollback");
         return rows;
     }
@@ -61,13 +59,22 @@ internal sealed class CountingClient(TransactionLoad load, int number)
             : null;
     }
 
-    private static Dictionary<string, long>? Items(Answer answer) =>
-        answer.IsDone
-            ? answer
-                .Body.GetProperty("items")
-                .EnumerateArray()
-                .ToDictionary(item => item.GetProperty("key").GetString()!, ToBalance)
-            : null;
+    /// <summary>A page that has waited for an election ends early. The next one must show the same snapshot.</summary>
+    private async Task<Dictionary<string, long>?> ScanAsync(int node, string route)
+    {
+        var (rows, next) = (new Dictionary<string, long>(StringComparer.Ordinal), "");
+        while (true)
+        {
+            var page = await load.SendAsync(HttpMethod.Get, node, $"{route}/{TransactionLoad.Bank}?limit=1000{next}");
+            if (!page.IsDone)
+                return null;
+            foreach (var item in page.Body.GetProperty("items").EnumerateArray())
+                rows.Add(item.GetProperty("key").GetString()!, ToBalance(item));
+            if (!page.Body.TryGetProperty("cursor", out var cursor) || cursor.GetString() is not { } text)
+                return rows;
+            next = $"&cursor={Uri.EscapeDataString(text)}";
+        }
+    }
 
     private static long ToBalance(JsonElement row) =>
         long.Parse(row.GetProperty("value").GetString()!, CultureInfo.InvariantCulture);
