@@ -69,7 +69,13 @@ public sealed class ChurnTests : IAsyncDisposable
             await _cluster.PassAsync(Year);
         }
 
-        await _cluster.UntilAsync(IsAtRestAsync, RestWithin, "sagas, leases or ranges remain");
+        var (waited, left) = (Stopwatch.StartNew(), (string?)null);
+        await _cluster.UntilAsync(
+            async () => (left = await FindLeftAsync()) is null || waited.Elapsed > RestWithin,
+            RestWithin + Hanging.Limit,
+            "a node has ended"
+        );
+        Assert.True(left is null, left);
     }
 
     private async Task ChurnKeyspacesAsync(int round)
@@ -168,11 +174,17 @@ public sealed class ChurnTests : IAsyncDisposable
                 .Select(range => range.GetProperty("id").GetInt64()),
         ];
 
-    /// <summary>The first and the last range of a keyspace never go.</summary>
-    private async Task<bool> IsAtRestAsync() =>
-        (await GetAsync("sagas")).GetProperty("items").GetArrayLength() == 0
-        && (await GetAsync("count/default?prefix=workers/")).GetProperty("count").GetInt32() == 0
-        && (await RangesOfWindowAsync()).Count <= 2;
+    /// <summary>Null at rest. The first and the last range of a keyspace never go.</summary>
+    private async Task<string?> FindLeftAsync()
+    {
+        if ((await GetAsync("sagas")).GetProperty("items") is var sagas && sagas.GetArrayLength() > 0)
+            return $"sagas remain: {sagas}";
+        if ((await GetAsync("count/default?prefix=workers/")).GetProperty("count").GetInt32() > 0)
+            return "keys of leases remain";
+        return (await RangesOfWindowAsync()).Count > 2
+            ? $"ranges remain: {await GetAsync("ranges?keyspace=window")}"
+            : null;
+    }
 
     private async Task<Measure[]> MeasureAsync()
     {
