@@ -24,8 +24,11 @@ public sealed class ChurnTests : IAsyncDisposable
     /// <summary>Longer than the database keeps anything that has ended.</summary>
     private static readonly TimeSpan Year = TimeSpan.FromDays(366);
 
-    /// <summary>Sweeps and collections come once a minute, and empty ranges go one after the other.</summary>
-    private static readonly TimeSpan RestWithin = TimeSpan.FromMinutes(4);
+    /// <summary>
+    /// Sweeps come once a minute. Each merge gives the next range a new leader, which collects nothing for a minute. So
+    /// this bounds the time until the next range goes, and not that of all.
+    /// </summary>
+    private static readonly TimeSpan ProgressWithin = TimeSpan.FromMinutes(4);
 
     private readonly AgeingCluster _cluster = new();
 
@@ -69,13 +72,15 @@ public sealed class ChurnTests : IAsyncDisposable
             await _cluster.PassAsync(Year);
         }
 
-        var (waited, left) = (Stopwatch.StartNew(), (string?)null);
-        await _cluster.UntilAsync(
-            async () => (left = await FindLeftAsync()) is null || waited.Elapsed > RestWithin,
-            RestWithin + Hanging.Limit,
-            "a node has ended"
-        );
-        Assert.True(left is null, left);
+        while (await FindLeftAsync() is { } left)
+        {
+            var ranges = (await RangesOfWindowAsync()).Count;
+            await _cluster.UntilAsync(
+                async () => await FindLeftAsync() is null || (await RangesOfWindowAsync()).Count < ranges,
+                ProgressWithin,
+                left
+            );
+        }
     }
 
     private async Task ChurnKeyspacesAsync(int round)
