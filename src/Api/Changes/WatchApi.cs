@@ -46,7 +46,8 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
             request.From,
             IsConnected: request.Wait is null && !isHead
         );
-        var opening = await feed.OpenAsync(query, left, ending);
+        // A stop ends only the wait of a poll. Without an open feed it would have no cursor to answer with.
+        var opening = await feed.OpenAsync(query, left, request.Wait is null ? ending : context.RequestAborted);
         if (opening.Stream is not { } stream)
             return opening.Failure;
         await using (stream)

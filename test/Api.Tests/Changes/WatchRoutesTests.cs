@@ -341,6 +341,20 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         Assert.Equal([": this node is stopping"], await stream.ReadCommentsToEndAsync());
     }
 
+    [Theory]
+    [InlineData("0s")]
+    [InlineData("60s")]
+    public async Task A_poll_that_arrives_during_a_stop_gets_its_cursor(string wait)
+    {
+        using var stopping = new CancellationTokenSource();
+        await using var server = await ApiServer.StartAsync(new ApiOptions { Stopping = stopping.Token });
+        await stopping.CancelAsync();
+
+        var answer = await server.GetJsonAsync($"/v1/watch/default?wait={wait}");
+
+        Assert.Equal(FeedCursor.Format(Hash, FakeFeed.Now), answer.GetProperty("cursor").GetString());
+    }
+
     [Fact]
     public async Task A_reader_that_takes_nothing_is_ended_with_the_cursor_behind_what_it_was_given()
     {

@@ -86,6 +86,7 @@ internal sealed class FakeFeed : IChangeFeed
         CancellationToken cancellationToken
     )
     {
+        cancellationToken.ThrowIfCancellationRequested();
         LastQuery = query;
         if (NextFailure is { } failure)
         {
