@@ -98,6 +98,9 @@ public sealed class QueriesAtOldNodesTests(Hosts hosts)
 
         public string Connection => $"{Url};Timeout=60";
 
+        /// <summary>SIGTERM. It ignores SIGINT if a script has started the tests in the background.</summary>
+        protected override int EndSignal => 15;
+
         private string Url => $"http://127.0.0.1:{Port}";
 
         public static async Task<ReleasedNode> StartAsync()
