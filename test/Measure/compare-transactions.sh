@@ -126,11 +126,13 @@ counts() { # servers: HTTP requests, records, flushes, messages and KB of all no
 # The old client names no keys, and two clients cannot check each other's deposits.
 can_run() { [[ ! $2/$1 =~ named/(before|old-client|mixed)|tpcb/mixed ]]; } # side case
 
+# A lone task takes other paths than bundles do, so it must also warm them up alone.
+tasks_of() { if [ "$1" = lone ]; then echo 1; else echo 64; fi; } # case
+
 measure() { # side case seconds
-    local first line tasks=64
-    [ "$2" != lone ] || tasks=1
+    local first line
     first=$(counts "${servers[$1]}")
-    line=$(load "$1" "${work[$2]}" $tasks "$3")
+    line=$(load "$1" "${work[$2]}" "$(tasks_of "$2")" "$3")
     echo "$line $first $(counts "${servers[$1]}")" | awk '{
         printf "%s %s %s %s", $2, $3, $4, $5
         for (i = 6; i <= 10; i++) printf " %s", (NF > 5 ? sprintf("%.1f", ($(i + 5) - $i) / $1) : "-")
@@ -157,7 +159,9 @@ done >/dev/null
 for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do
     for each in "${cases[@]}"; do
         for name in "${started[@]}"; do
-            load "$name" "${work[${each/named/busy}]}" 64 "$([ "$name" = postgres ] && echo 1 || echo 5)"
+            seconds=5
+            [ "$name" != postgres ] || seconds=1
+            load "$name" "${work[${each/named/busy}]}" "$(tasks_of "$each")" $seconds
         done
     done
 done >/dev/null
