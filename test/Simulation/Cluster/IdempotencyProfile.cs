@@ -14,6 +14,9 @@ internal sealed record IdempotencyProfile(IdempotencyBounds Bounds)
     /// <summary>Whether the room fills within a run.</summary>
     public bool IsTight => Bounds != IdempotencyBounds.Default;
 
+    /// <summary>The same room, for clocks that jump further than the usual guarantee lasts.</summary>
+    public IdempotencyProfile OverJumps => new(Bounds with { Guarantee = Guarantee });
+
     /// <summary>A third of the runs has room for 2 to 40 records.</summary>
     public static IdempotencyProfile Draw(Random random) =>
         random.Next(3) == 0

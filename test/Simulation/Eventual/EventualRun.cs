@@ -53,11 +53,13 @@ internal static class EventualRun
         var profile = EventualProfile
             .Draw(world.NewRandom("profile"), scenario, policy)
             .WithAnyBounds(world.NewRandom("bounds"), isTiny);
+        var idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency"));
+        var jumpsFar = 2 * profile.WallOffset > idempotency.Bounds.Guarantee;
         using var cluster = new SimulatedCluster(
             world,
             profile.ToCluster() with
             {
-                Idempotency = IdempotencyProfile.Draw(world.NewRandom("idempotency")),
+                Idempotency = jumpsFar ? idempotency.OverJumps : idempotency,
                 HasRuns = isTiny != false && world.NewRandom("runs").Next(2) == 0,
                 IsWindows = isTiny != false && world.NewRandom("windows").Next(4) == 0,
             }

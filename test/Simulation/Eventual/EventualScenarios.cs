@@ -91,8 +91,12 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         }
     }
 
-    private void SetClock(string node) =>
-        cluster.MachineOf(node).Clocks.WallOffset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
+    private void SetClock(string node)
+    {
+        var offset = _profile.WallOffset * ((2 * _random.NextDouble()) - 1);
+        cluster.MachineOf(node).Clocks.WallOffset = offset;
+        cluster.World.Trace.Write(cluster.World, null, $"the clock of {node} is now wrong by {offset}");
+    }
 
     /// <summary>The nodes notice the cut after a while.</summary>
     private void CutRegion(string region)
