@@ -19,6 +19,12 @@ public sealed class DiskOfGarbageTests
     /// <summary>The shortest retention and the values' lifetime, with time for a slow machine.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(3);
 
+    /// <summary>
+    /// A node repeats a refused write until its time is over. One that waited for a whole retention would find room
+    /// again, and the filling would go on until the values that stay take more than a third of the disk.
+    /// </summary>
+    private static readonly ClientPatience WhileFilling = new(TimeSpan.FromSeconds(5), Hanging.Limit);
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [LongFact]
@@ -68,7 +74,7 @@ public sealed class DiskOfGarbageTests
         for (var key = 0; key < before; key += LivePart)
             Assert.Equal(ValueOf(key), await GetAsync(key));
         for (; written < before + 300; written++)
-            Assert.Null(await TryPutAsync());
+            Assert.Null(await TryPutAsync(client));
 
         async Task<GrainDbProcess> StartAsync()
         {
@@ -84,9 +90,10 @@ public sealed class DiskOfGarbageTests
         // A checkpoint may still make some room after the first refusals.
         async Task<string> FillAsync()
         {
+            using var hasty = WhileFilling.NewHttpClient();
             for (var refused = Stopwatch.StartNew(); ; )
             {
-                if (await TryPutAsync() is not { } refusal)
+                if (await TryPutAsync(hasty) is not { } refusal)
                     (written, refused) = (written + 1, Stopwatch.StartNew());
                 else if (refused.Elapsed > TimeSpan.FromSeconds(4))
                     return refusal;
@@ -95,11 +102,11 @@ public sealed class DiskOfGarbageTests
             }
         }
 
-        async Task<string?> TryPutAsync()
+        async Task<string?> TryPutAsync(HttpClient writer)
         {
             using var value = new ByteArrayContent(ValueOf(written));
             var key = new Uri($"{url}/v1/kv/short/k{written}{(written % LivePart == 0 ? "" : "?ttl=5s")}");
-            using var answer = await client.PutAsync(key, value, Token);
+            using var answer = await writer.PutAsync(key, value, Token);
             return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync(Token);
         }
 
