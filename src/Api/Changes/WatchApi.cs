@@ -46,8 +46,11 @@ internal sealed class WatchApi(IChangeFeed feed, ApiOptions options, NodeStop st
             request.From,
             IsConnected: request.Wait is null && !isHead
         );
-        // A stop ends only the wait of a poll. Without an open feed it would have no cursor to answer with.
-        var opening = await feed.OpenAsync(query, left, request.Wait is null ? ending : context.RequestAborted);
+
+        // Without an open feed, a poll would have no cursor to answer a stop with.
+        var opening = request.Wait is null
+            ? await feed.OpenAsync(query, left, ending)
+            : await stop.ReadAsync(last => feed.OpenAsync(query, left, last).AsTask(), context.RequestAborted);
         if (opening.Stream is not { } stream)
             return opening.Failure;
         await using (stream)

@@ -49,13 +49,20 @@ internal sealed class NodeStop(ApiOptions options, IHostApplicationLifetime life
             // Answered below.
         }
 
+        return await ReadAsync(last => ask(TimeSpan.Zero, last), aborted);
+    }
+
+    /// <summary>Runs a read without which a request has no answer. A stop leaves it a short time.</summary>
+    /// <exception cref="GrainDbException">The node is stopping, and the read got no answer in time.</exception>
+    public async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read, CancellationToken aborted)
+    {
         using var last = CancellationTokenSource.CreateLinkedTokenSource(aborted);
-        last.CancelAfter(LastReadTime);
+        await using var onStop = Token.Register(() => last.CancelAfter(LastReadTime));
         try
         {
-            return await ask(TimeSpan.Zero, last.Token);
+            return await read(last.Token);
         }
-        catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
+        catch (OperationCanceledException) when (HasBegun && !aborted.IsCancellationRequested)
         {
             throw BadInput.Of(ErrorCode.Unavailable, "This node is stopping. Send the request to another node.");
         }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using GrainDb.Api.Changes;
@@ -353,6 +354,27 @@ public sealed class WatchRoutesTests : IAsyncLifetime
         var answer = await server.GetJsonAsync($"/v1/watch/default?wait={wait}");
 
         Assert.Equal(FeedCursor.Format(Hash, FakeFeed.Now), answer.GetProperty("cursor").GetString());
+    }
+
+    [Fact]
+    public async Task A_poll_whose_feed_does_not_open_is_refused_during_a_stop()
+    {
+        using var stopping = new CancellationTokenSource();
+        await using var server = await ApiServer.StartAsync(new ApiOptions { Stopping = stopping.Token });
+        server.Feed.Opening = async cancellationToken =>
+        {
+            await stopping.CancelAsync();
+            await Task.Delay(Timeout.Infinite, cancellationToken);
+        };
+
+        using var answer = await server.SendAsync(HttpMethod.Get, "/v1/watch/default?wait=60s");
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        Assert.Contains(
+            "This node is stopping",
+            await answer.Content.ReadAsStringAsync(Token),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -22,6 +22,9 @@ internal sealed class FakeFeed : IChangeFeed
     /// <summary>Refuses the next opening.</summary>
     public Failure? NextFailure { get; set; }
 
+    /// <summary>Holds each opening up.</summary>
+    public Func<CancellationToken, Task>? Opening { get; set; }
+
     public ChangeFeedQuery? LastQuery { get; private set; }
 
     public TimeSpan LastWait { get; private set; }
@@ -80,7 +83,7 @@ internal sealed class FakeFeed : IChangeFeed
 
     public void End(Failure failure) => Publish(new ChangeBatch([], Given, failure));
 
-    public ValueTask<ChangeFeedOpening> OpenAsync(
+    public async ValueTask<ChangeFeedOpening> OpenAsync(
         ChangeFeedQuery query,
         TimeSpan timeout,
         CancellationToken cancellationToken
@@ -88,14 +91,15 @@ internal sealed class FakeFeed : IChangeFeed
     {
         cancellationToken.ThrowIfCancellationRequested();
         LastQuery = query;
+        await (Opening?.Invoke(cancellationToken) ?? Task.CompletedTask);
         if (NextFailure is { } failure)
         {
             NextFailure = null;
-            return new(new ChangeFeedOpening(failure, null));
+            return new(failure, null);
         }
 
         Interlocked.Increment(ref _open);
-        return new(new ChangeFeedOpening(null, new Stream(this, query.From ?? Now)));
+        return new(null, new Stream(this, query.From ?? Now));
     }
 
     private void Publish(ChangeBatch batch)
