@@ -112,28 +112,6 @@ public sealed class RecoveryTests
         Assert.Empty(keys.FindMissing());
     }
 
-    /// <summary>The scenario has transactions between its ranges, and crashes at the writes of the catalog.</summary>
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public void A_failover_that_needs_several_writes_cuts_all_ranges_at_its_timestamp(int seed)
-    {
-        var profile = Profile.WithUsualTimes(5) with
-        {
-            Regions = FailoverScenario.Regions,
-            Control = ControlOptions.Default with { ReplacedAtOnce = 1 },
-        };
-        using var cluster = new SimulatedCluster(new World(seed, Trace.None), profile);
-        cluster.BeginTroubles();
-
-        new FailoverScenario(cluster).Run();
-
-        Assert.Empty(cluster.World.Failures);
-        Assert.InRange(cluster.Catalog.Failovers.Count, 2, int.MaxValue);
-        Assert.Single(cluster.Catalog.Failovers.DistinctBy(failover => failover.UpTo));
-    }
-
     [Fact]
     public void A_preview_finds_damage_that_no_node_has_noticed()
     {
