@@ -11,7 +11,7 @@
 # tpcb      one round trip with 10 branches, 100 tellers and a history, each in its own table or keyspace
 #
 # Prints medians of ROUNDS (3) rounds of SECS (4) seconds with 64 tasks, and what a commit costs all nodes. Before that,
-# all cases take turns for WARM (120) seconds. BASE_PORT (28100), CONFIGURATION (Release), BINARY.
+# all cases and sides take turns for WARM (120) seconds. BASE_PORT (28100), CONFIGURATION (Release), BINARY.
 # SIDES (postgres graindb spread): `spread` has a client at each node. With BEFORE, the program of the last release:
 # `before` is that with its client, `old-nodes` with today's client, and `old-client` is its client on today's nodes.
 # `mixed` gives half of the tasks to each client, and prints the old one's rounds too.
@@ -158,10 +158,10 @@ for name in "${started[@]}"; do
 done >/dev/null
 for ((warm = SECONDS + ${WARM:-120}; SECONDS < warm; )); do
     for each in "${cases[@]}"; do
-        for name in "${started[@]}"; do
+        for side in "${sides[@]}"; do
             seconds=5
-            [ "$name" != postgres ] || seconds=1
-            load "$name" "${work[${each/named/busy}]}" "$(tasks_of "$each")" $seconds
+            [ "$side" != postgres ] || seconds=1
+            ! can_run "$side" "$each" || load "$side" "${work[$each]}" "$(tasks_of "$each")" $seconds
         done
     done
 done >/dev/null

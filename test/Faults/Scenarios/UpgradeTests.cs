@@ -56,7 +56,7 @@ public sealed class UpgradeTests
         // What ended before the first stop met only the release, which was still compiling its code.
         var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var ended = refused.FindAll(request => IsOfEndedTransaction(request, stops));
-        var polls = refused.FindAll(IsPollOfStoppingRelease);
+        var polls = refused.FindAll(request => IsPollOfStoppingRelease(request, stops));
         var failed = refused.Except(ended).Except(polls).ToList();
         Report.Say($"{load.Requests.Count} other requests, {ended.Count} of ended transactions, {polls.Count} polls");
 
@@ -101,8 +101,9 @@ public sealed class UpgradeTests
     /// A node of 0.4.0 refuses a poll whose feed it is opening when its stop begins. Only such nodes stop here, and
     /// <c>WatchRoutesTests</c> shows that today's nodes answer.
     /// </summary>
-    private static bool IsPollOfStoppingRelease(TimedRequest request) =>
+    private static bool IsPollOfStoppingRelease(TimedRequest request, List<(TimeSpan From, TimeSpan To)> stops) =>
         request is { Kind: "watch", Answer.Said: "503 unavailable" }
+        && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To)
         && request.Answer.Text("detail") == "This node is stopping. Send the request to another node.";
 
     private static bool BlamesCoordinator(TimedRequest request) =>

@@ -12,7 +12,7 @@ internal sealed record IdempotencyProfile(IdempotencyBounds Bounds)
     public static IdempotencyProfile Default { get; } = new(IdempotencyBounds.Default);
 
     /// <summary>Whether the room fills within a run.</summary>
-    public bool IsTight => Bounds != IdempotencyBounds.Default;
+    public bool IsTight => Bounds.RoomBytes != IdempotencyBounds.Default.RoomBytes;
 
     /// <summary>The same room, for clocks that jump further than the usual guarantee lasts.</summary>
     public IdempotencyProfile OverJumps => new(Bounds with { Guarantee = Guarantee });
