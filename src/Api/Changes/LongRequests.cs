@@ -76,10 +76,7 @@ internal sealed class LongRequests(int limit, string kind, NodeStop stop, TimePr
         catch (OperationCanceledException)
             when (stop.HasBegun && !context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
         {
-            return Failure.NotApplied(
-                ErrorCode.Unavailable,
-                "This node is stopping. Send the request to another node."
-            );
+            return Failure.NotApplied(ErrorCode.Unavailable, NodeStop.Refusal);
         }
         finally
         {

@@ -9,6 +9,8 @@ namespace GrainDb.Api.Requests;
 /// </summary>
 internal sealed class NodeStop(ApiOptions options, IHostApplicationLifetime lifetime) : IDisposable
 {
+    public const string Refusal = "This node is stopping. Send the request to another node.";
+
     /// <summary>
     /// Time limit for reading the current state during a stop. The server waits a little longer for its connections to
     /// end.
@@ -64,7 +66,7 @@ internal sealed class NodeStop(ApiOptions options, IHostApplicationLifetime life
         }
         catch (OperationCanceledException) when (HasBegun && !aborted.IsCancellationRequested)
         {
-            throw BadInput.Of(ErrorCode.Unavailable, "This node is stopping. Send the request to another node.");
+            throw BadInput.Of(ErrorCode.Unavailable, Refusal);
         }
     }
 

@@ -4,7 +4,6 @@ using GrainDb.Cluster.Tests.Nodes;
 using GrainDb.Engine.Partitions;
 using GrainDb.Engine.Replicas;
 using GrainDb.Engine.Routing;
-using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
@@ -63,7 +62,11 @@ public sealed class LastBackupTests
 
         Assert.Equal(["1"], await carts.ValuesAsync(0, "all", EventualLevel.Quorum));
         Assert.Equal(["1"], await carts.ValuesAsync(0, "alone", EventualLevel.Quorum));
-        Assert.Equal(Outcome.NotApplied, late?.Failure?.Outcome);
+        Assert.Equal(
+            Failure.NotApplied(ErrorCode.RangeMoved, $"the keyspace of partition {range.Id} is deleted"),
+            late?.Failure
+        );
+        Assert.Empty(await carts.ValuesAsync(0, "late", EventualLevel.Quorum));
     }
 
     private static EventualWrite PutOf(ReadOnlySpan<byte> key) =>

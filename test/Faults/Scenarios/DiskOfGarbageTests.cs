@@ -51,7 +51,8 @@ public sealed class DiskOfGarbageTests
                 Token
             );
             Assert.Equal(HttpStatusCode.Created, created.StatusCode);
-            Assert.Contains("disk full", await FillAsync(), StringComparison.Ordinal);
+            var refusal = await FillAsync();
+            Assert.True(IsOfDisk(refusal), refusal);
             Assert.Contains(
                 $"the disk of {disk.Directory}",
                 await first.AnswersAsync($"{url}/health/ready", HttpStatusCode.ServiceUnavailable, Token),
@@ -87,7 +88,7 @@ public sealed class DiskOfGarbageTests
             return process;
         }
 
-        // A checkpoint may still make some room after the first refusals.
+        // A checkpoint may still make some room after the first refusals. On a slow machine, a write may time out.
         async Task<string> FillAsync()
         {
             using var hasty = WhileFilling.NewHttpClient();
@@ -95,7 +96,7 @@ public sealed class DiskOfGarbageTests
             {
                 if (await TryPutAsync(hasty) is not { } refusal)
                     (written, refused) = (written + 1, Stopwatch.StartNew());
-                else if (refused.Elapsed > TimeSpan.FromSeconds(4))
+                else if (refused.Elapsed > (IsOfDisk(refusal) ? TimeSpan.FromSeconds(4) : Hanging.Limit))
                     return refusal;
                 else
                     await Task.Delay(200, Token); // between two questions to another process
@@ -116,6 +117,8 @@ public sealed class DiskOfGarbageTests
             return await answer.Content.ReadAsByteArrayAsync(Token);
         }
     }
+
+    private static bool IsOfDisk(string refusal) => refusal.Contains("disk full", StringComparison.Ordinal);
 
     private static byte[] ValueOf(int key)
     {

@@ -99,7 +99,7 @@ public sealed class UpgradeTests
 
     /// <summary>
     /// A node of 0.4.0 refuses a poll whose feed it is opening when its stop begins. Only such nodes stop here, and
-    /// <c>WatchRoutesTests</c> shows that today's nodes answer.
+    /// <c>WatchRoutesTests</c> shows that today's nodes let it open.
     /// </summary>
     private static bool IsPollOfStoppingRelease(TimedRequest request, List<(TimeSpan From, TimeSpan To)> stops) =>
         request is { Kind: "watch", Answer.Said: "503 unavailable" }
