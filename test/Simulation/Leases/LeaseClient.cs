@@ -31,7 +31,7 @@ internal sealed class LeaseClient(SimulatedCluster cluster, ClientProcess proces
             var all = new ScanQuery(default, null, default, 1, Reverse: false, KeysOnly: true, null);
             if (
                 await node.Requests.Keys.ScanAsync(Keyspace.Name, all, default, Timeout, None)
-                is not { Failure: null, Items: [] }
+                is not { Failure: null, Items: [], ResumeKey: null }
             )
             {
                 await Task.Delay(Timeout, node.Time);

@@ -1,13 +1,12 @@
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.State;
-using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Adversaries;
 using GrainDb.Simulation.Clients;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Hosting;
 using GrainDb.Simulation.Requests;
 
 namespace GrainDb.Simulation.Merges;
@@ -216,19 +215,8 @@ internal sealed class WindowRun
             JumpClocks();
             _cluster.Insist("a scan of all keys", async node =>
             {
-                var (invoked, all) = (
-                    _cluster.World.Now,
-                    new ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: false, null)
-                );
-                var page = await node.Requests.Keys.ScanAsync(
-                    Window,
-                    all,
-                    default,
-                    _cluster.Profile.CallTimeout,
-                    CancellationToken.None
-                );
-                if (page.Failure is { } failure)
-                    throw new GrainDbException(failure);
+                var invoked = _cluster.World.Now;
+                var page = await node.ScanAllAsync(Window, _cluster.Profile.CallTimeout);
                 _history.Saw("the last scan", WindowHistory.AllKeys, page.ReadTimestamp, page.Items, invoked);
             });
         } while (

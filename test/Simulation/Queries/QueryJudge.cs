@@ -6,6 +6,7 @@ using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Simulation.Cluster;
+using GrainDb.Simulation.Hosting;
 
 namespace GrainDb.Simulation.Queries;
 
@@ -156,19 +157,8 @@ internal sealed class QueryJudge(SimulatedCluster cluster, QueriedKeys keys)
     private IReadOnlyList<ScanItem> Scan(string keyspace, Timestamp at)
     {
         IReadOnlyList<ScanItem> rows = [];
-        var all = new ScanQuery(default, null, at, KeyLimits.MaxScanLimit, Reverse: false, KeysOnly: true, null);
         cluster.Insist($"a scan of {keyspace}", async node =>
-            rows = (
-                await node.Requests.Keys.ScanAsync(
-                    keyspace,
-                    all,
-                    default,
-                    cluster.Profile.CallTimeout,
-                    CancellationToken.None
-                )
-            )
-                .OrThrow()
-                .Items
+            rows = (await node.ScanAllAsync(keyspace, cluster.Profile.CallTimeout, at)).Items
         );
         return rows;
     }

@@ -1,7 +1,6 @@
 using GrainDb.Histories;
 using GrainDb.Histories.Linearizability;
 using GrainDb.Interfaces.Errors;
-using GrainDb.Interfaces.Keys;
 using GrainDb.Simulation.Changes;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Hosting;
@@ -41,8 +40,7 @@ internal sealed class RequestJudge(SimulatedCluster cluster, RequestHistory hist
     /// <summary>A scan comes first, because it waits for the transactions that are still undecided.</summary>
     private async Task ReadVersionsAsync(NodeProcess node)
     {
-        var all = new ScanQuery(default, null, default, Keys.Length, Reverse: false, KeysOnly: false, null);
-        Succeeded(await node.Requests.Keys.ScanAsync(Keyspace.Name, all, default, Timeout, CancellationToken.None));
+        await node.ScanAllAsync(Keyspace.Name, Timeout);
         foreach (var key in Keys)
         {
             var found = await node.Requests.Keys.HistoryAsync(
