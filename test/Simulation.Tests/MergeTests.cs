@@ -47,7 +47,7 @@ public sealed class MergeTests
 
     [LongTheory]
     [InlineData(nameof(MergingFaults.ServeAfterSeal), 1, "as absent")]
-    [InlineData(nameof(MergingFaults.SealWithTombstones), 16, "as absent")]
+    [InlineData(nameof(MergingFaults.SealWithTombstones), 59, "as absent")]
     [InlineData(nameof(MergingFaults.GrowWhileSplitting), 33, UnnoticedSplit)]
     [InlineData(nameof(MergingFaults.SplitOutdated), 11, UnnoticedSplit)]
     public void An_error_is_noticed(string error, int seed, string property)
