@@ -76,17 +76,22 @@ internal sealed class LeaseCluster : IDisposable
         Nodes.Insist($"a scan of {keyspace}", async node =>
         {
             var all = new ScanQuery(default, null, default, 100, Reverse: false, KeysOnly: true, null);
-            var page = await node.Requests.LeaseRanges.ScanAsync(
-                keyspace,
-                all,
-                new(node.Time, Nodes.Profile.CallTimeout),
-                CancellationToken.None
-            );
-            keys.AddRange(
-                page.Failure is { } failure
-                    ? throw new GrainDbException(failure)
-                    : page.Items.Select(item => Encoding.ASCII.GetString(item.Key.Span))
-            );
+            keys.Clear();
+            do
+            {
+                var page = await node.Requests.LeaseRanges.ScanAsync(
+                    keyspace,
+                    all,
+                    new(node.Time, Nodes.Profile.CallTimeout),
+                    CancellationToken.None
+                );
+                keys.AddRange(
+                    page.Failure is { } failure
+                        ? throw new GrainDbException(failure)
+                        : page.Items.Select(item => Encoding.ASCII.GetString(item.Key.Span))
+                );
+                all = all with { AsOf = page.ReadTimestamp, ResumeKey = page.ResumeKey };
+            } while (all.ResumeKey is not null);
         });
         return keys;
     }
