@@ -154,7 +154,7 @@ public sealed class QueryTests : IAsyncLifetime
             )
         );
 
-        await SetFormatAsync(NodeRow.FormatOf050);
+        await SetFormatAsync(NodeRow.CurrentRecordFormat);
         await _shop.SendAsync(
             $"PUT {_shop.IndexPath}",
             200,

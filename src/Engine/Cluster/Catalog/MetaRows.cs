@@ -117,16 +117,19 @@ internal sealed record NodeRow(
     string? Http
 )
 {
-    /// <summary>
-    /// The <see cref="RecordFormat"/> of release 0.4.0. <c>docs/formats/range-records.md</c> lists what it added.
-    /// </summary>
+    /// <summary>The <see cref="RecordFormat"/> of release 0.4.0.</summary>
     public const int FormatOf040 = 9;
 
     /// <summary>The <see cref="RecordFormat"/> of release 0.5.0.</summary>
     public const int FormatOf050 = 10;
 
+    /// <summary>
+    /// The <see cref="RecordFormat"/> of release 0.6.0. <c>docs/formats/range-records.md</c> lists what it added.
+    /// </summary>
+    public const int FormatOf060 = 11;
+
     /// <summary>The newest there is.</summary>
-    public const int CurrentRecordFormat = FormatOf050;
+    public const int CurrentRecordFormat = FormatOf060;
 
     /// <summary>
     /// Which additions to the records of ranges, and to the ids of sagas, the node reads: they are written when all
