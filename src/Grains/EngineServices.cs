@@ -90,6 +90,7 @@ internal static class EngineServices
         services.Offer(node => node.Maintenance.Roles);
         services.Offer(node => node.Maintenance.Garbage);
         services.Offer(node => node.Maintenance.Ranges);
+        services.Offer(node => node.Maintenance.Volume);
         services.Offer<IKeyspaceCatalog>(node => node.Control.Keyspaces);
         services.Offer<IKeyValueStore>(node => node.Requests.Keys);
         services.Offer<IEventualStore>(node => node.Partitions.Router);
@@ -123,6 +124,9 @@ internal static class EngineServices
             DatabaseTime = provider.GetRequiredService<DatabaseTime>(),
             Clock = provider.GetRequiredService<HybridLogicalClock>(),
             Files = provider.GetRequiredService<IWalFileSystem>(),
+            Ownership = provider.GetService<DirectoryOwnership>(),
+            EndProcess = reason =>
+                provider.GetRequiredService<IFatalErrorHandler>().OnFatalException(typeof(DirectoryOwnership), reason),
             Nodes = provider.GetRequiredService<INodes>(),
             Profiler = provider.GetRequiredService<RequestProfiler>(),
             Logs = provider.GetRequiredService<ILoggerFactory>(),

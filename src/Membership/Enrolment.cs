@@ -131,6 +131,7 @@ internal sealed class Enrolment(
 
     private Task PauseAsync(string problem, CancellationToken stopping)
     {
+        directory.ThrowIfLost();
         if (_untilComplaint.IsOver)
         {
             _untilComplaint = new TimeBudget(time, ComplaintInterval);

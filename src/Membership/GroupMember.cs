@@ -33,7 +33,7 @@ internal sealed class GroupMember : IAsyncDisposable
 
     private readonly CancellationTokenSource _ending = new();
     private readonly MemberOptions _options;
-    private readonly DirectoryLock _lock;
+    private readonly IDisposable[] _locks;
     private readonly AddressBook _addresses;
     private readonly ClusterClient _client;
     private readonly ClusterClient _seedClient;
@@ -49,20 +49,21 @@ internal sealed class GroupMember : IAsyncDisposable
     private GroupMember(
         MemberOptions options,
         Sender self,
-        DirectoryLock held,
+        ClusterDirectory directory,
+        IDisposable[] locks,
         NodeCertificate certificate,
         TimeProvider time,
         ILoggerFactory logging
     )
     {
-        (_options, _lock, _certificate, _time, _logger) = (
+        (_options, _locks, _certificate, _time, _logger) = (
             options,
-            held,
+            locks,
             certificate,
             time,
             logging.CreateLogger<GroupMember>()
         );
-        Directory = new ClusterDirectory(options.ClusterDirectory);
+        Directory = directory;
         Self = self with { Region = Directory.Origin?.Region };
         Trust = new ClusterTrust(
             Directory.Authority
@@ -136,37 +137,39 @@ internal sealed class GroupMember : IAsyncDisposable
     /// <exception cref="StartRefusedException">The node cannot join.</exception>
     public static async Task<GroupMember> StartAsync(
         MemberOptions options,
+        DirectoryOwnership ownership,
         TimeProvider time,
         ILoggerFactory logging,
         CancellationToken stopping
     )
     {
-        var directory = new ClusterDirectory(options.ClusterDirectory);
+        var directory = new ClusterDirectory(options.ClusterDirectory, ownership);
         if (
             !PathStatus.IsDirectory(directory.Path)
             && !Founding.IsPrepared(options.DataDirectory)
             && (options.Join.Count == 0 || options.TokenFile is null)
         )
             throw new StartRefusedException(Enrolment.RefusalReason(options, null));
-        ReplicaManifest.RefuseNewer(directory.Files, options.NodeDirectory);
         SecretFile.CreateDirectory(options.DataDirectory);
-        directory.Files.CreateDirectory(options.NodeDirectory);
-        directory.Create();
-        var isNew = !Founding.HasData(options.NodeDirectory);
-        var self = new Sender(
-            options.Name,
-            Guid.NewGuid(),
-            options.Host.WithPort(
-                options.ClusterPort == 0 ? FreePorts.Take(options.Host.Address, 1)[0] : options.ClusterPort
-            ),
-            Incarnation: isNew
-                ? Guid.NewGuid()
-                : NodeIdentity.FindIncarnation(directory.Files, options.NodeDirectory, options.Name)
-        );
-        var held = DirectoryLock.Acquire(directory.Files, directory.Path);
+        List<IDisposable> locks = [ownership.Claim()];
         GroupMember? member = null;
         try
         {
+            directory.Create();
+
+            // A process of the last release has only this lock while it waits for a majority.
+            locks.Add(DirectoryLock.Acquire(directory.Files, directory.Path));
+            var isNew = !directory.Files.FileExists(Path.Combine(options.NodeDirectory, NodeIdentity.FileName));
+            var self = new Sender(
+                options.Name,
+                Guid.NewGuid(),
+                options.Host.WithPort(
+                    options.ClusterPort == 0 ? FreePorts.Take(options.Host.Address, 1)[0] : options.ClusterPort
+                ),
+                Incarnation: isNew
+                    ? Guid.NewGuid()
+                    : NodeIdentity.FindIncarnation(directory.Files, options.NodeDirectory, options.Name)
+            );
             var certificate = await new Enrolment(
                 options,
                 self,
@@ -178,24 +181,22 @@ internal sealed class GroupMember : IAsyncDisposable
             // Only now, because a directory with this file founds no cluster. After a crash just before it, the next
             // start draws another incarnation, and renews the certificate for that.
             if (isNew)
-            {
-                if (Founding.HasData(options.NodeDirectory))
-                    throw new StartRefusedException(
-                        $"{options.NodeDirectory} was empty when the node started, and has data now. "
-                            + "If its volume was mounted late, start the node again"
-                    );
                 new NodeIdentity(self.Node, self.Incarnation!.Value, null).Save(directory.Files, options.NodeDirectory);
-            }
 
-            member = new GroupMember(options, self, held, certificate, time, logging) { Stopping = stopping };
+            member = new GroupMember(options, self, directory, [.. locks], certificate, time, logging)
+            {
+                Stopping = stopping,
+            };
             await member.StartAsync();
             return member;
         }
-        catch
+        catch (Exception exception)
         {
             if (member is not null)
                 await member.DisposeAsync();
-            held.Dispose();
+            locks.ForEach(held => held.Dispose());
+            if (exception is IOException)
+                directory.ThrowIfLost(); // a late mount explains the failure better
             throw;
         }
     }
@@ -208,6 +209,7 @@ internal sealed class GroupMember : IAsyncDisposable
         {
             Stopping.ThrowIfCancellationRequested();
             ThrowIfShutOut();
+            Directory.ThrowIfLost();
         }
 
         await RenewAsync(Stopping);
@@ -233,7 +235,7 @@ internal sealed class GroupMember : IAsyncDisposable
         await _port.DisposeAsync();
         _client.Dispose();
         _seedClient.Dispose();
-        _lock.Dispose();
+        Array.ForEach(_locks, held => held.Dispose());
         _ending.Dispose();
     }
 

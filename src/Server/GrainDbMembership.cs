@@ -1,4 +1,6 @@
 using System.Net;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Membership;
 using GrainDb.Membership.Starting;
@@ -52,6 +54,11 @@ public static class GrainDbMembership
             silo.Services.PostConfigure<EndpointOptions>(endpoints => endpoints.AdvertisedIPAddress = host.Address);
 
         HostedMember? hosted = null;
+        silo.Services.AddSingleton(services => new DirectoryOwnership(
+            new NativeFileSystem(),
+            services.GetRequiredService<NodeOptions>().DataDirectory,
+            Guid.NewGuid()
+        ));
         silo.Services.AddSingleton(services => hosted = Create(options, host, services));
         silo.Services.AddHostedService(services => services.GetRequiredService<HostedMember>());
         MemberSilo.Add(

@@ -51,7 +51,8 @@ internal sealed class CrashableFileSystem(IWalFileSystem inner, bool syncs) : IW
             files.SyncDirectory(path);
     }
 
-    public bool FileExists(string path) => inner.FileExists(path);
+    /// <summary>A killed node must not find the mark of its successor, because it would end the process.</summary>
+    public bool FileExists(string path) => Inner(path).FileExists(path);
 
     public IWalFile Create(string path) => new CrashableFile(this, Inner(path).Create(path));
 

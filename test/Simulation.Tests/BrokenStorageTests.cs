@@ -38,6 +38,20 @@ public sealed class BrokenStorageTests
         );
     }
 
+    [Fact]
+    public void An_old_copy_below_the_mount_point_notices_a_process_that_takes_it_for_its_volume()
+    {
+        const string Error = nameof(StorageFaults.TrustAnyCopy);
+        using var made = DeliberateErrors.Make(typeof(StorageFaults), Error);
+        var options = new RunOptions
+        {
+            Transactions = false,
+            Volumes = true,
+            Scenario = Scenario.None,
+        }.Plain();
+        SeedSearch.Notices(Error, knownSeed: 1, seed => Run.One(seed, options, Trace.None).Violations.Count > 0);
+    }
+
     /// <summary>Two of three new replicas of a split meet a file in use.</summary>
     [LongFact]
     public void A_range_serves_only_if_replicas_that_fail_while_they_are_filled_are_opened_again()

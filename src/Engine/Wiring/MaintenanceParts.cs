@@ -38,8 +38,10 @@ internal sealed class MaintenanceParts
             time,
             host.Log<RangeMaintenance>()
         );
+        Volume = new(storage, replicas.All, host.EndProcess, scheduler, time, host.Log<VolumeWatch>());
         Loops =
         [
+            Volume,
             multiRegion,
             Ranges,
             new DiskWatch(node, storage, time, host.Log<DiskWatch>()),
@@ -64,6 +66,8 @@ internal sealed class MaintenanceParts
     public GarbageCollection Garbage { get; }
 
     public RangeMaintenance Ranges { get; }
+
+    public VolumeWatch Volume { get; }
 
     public IReadOnlyList<BackgroundLoop> Loops { get; }
 }

@@ -38,6 +38,12 @@ internal sealed record NodeEnvironment
 
     public required IWalFileSystem Files { get; init; }
 
+    /// <summary>Null if nothing else in the process uses the data directory, before or after this node.</summary>
+    public DirectoryOwnership? Ownership { get; init; }
+
+    /// <summary>Ends the process for a reason: its data directory is lost to it for good.</summary>
+    public required Action<string> EndProcess { get; init; }
+
     /// <summary>The membership, the calls to other nodes, threads and random numbers.</summary>
     public required INodes Nodes { get; init; }
 

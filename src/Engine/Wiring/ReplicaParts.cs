@@ -19,7 +19,7 @@ internal sealed class ReplicaParts
     public ReplicaParts(NodeEnvironment host, ITransactionRecovery recovery, Mailbox mail)
     {
         var (node, scheduler, time, logger) = (host.Settings, host.Scheduler, host.Time, host.Log<NodeStorage>());
-        Storage = new(node, host.Storage, host.Bounds.Journal, host.Files, host.Nodes.NewId, logger);
+        Storage = new(node, host.Storage, host.Bounds.Journal, host.Files, host.Nodes.NewId, logger, host.Ownership);
         Turns = new(Storage.Journal, scheduler.Schedule, scheduler.GiveWay);
         Memory = new(node.Name, host.Storage.MemoryBudgetBytes);
         Runs = new(Memory, scheduler.Schedule)

@@ -15,13 +15,16 @@ namespace GrainDb.Membership.Files;
 /// The files of <c>DATA/NODE/cluster</c>, as docs/formats/cluster.md lists them. Each is replaced atomically and
 /// durably. Only the server's user can enter. Reading or deleting a file throws while the directory is away.
 /// </summary>
-internal sealed class ClusterDirectory(string path)
+/// <param name="path">The directory.</param>
+/// <param name="ownership">Of the node's directory; null for a command that ends at once.</param>
+internal sealed class ClusterDirectory(string path, DirectoryOwnership? ownership = null)
 {
     public const string FoundingName = "founding.json";
 
     public string Path => path;
 
-    public IWalFileSystem Files { get; } = new NativeFileSystem();
+    public IWalFileSystem Files { get; } =
+        ownership is null ? new NativeFileSystem() : new AnchoredFileSystem(new NativeFileSystem(), ownership);
 
     public string ReplicaPath => In("replica");
 
@@ -103,6 +106,17 @@ internal sealed class ClusterDirectory(string path)
     {
         get => Read("first-key.json", FileJson.Default.ApiKey);
         set => Write("first-key.json", value, FileJson.Default.ApiKey);
+    }
+
+    /// <summary>
+    /// Each round of a wait for other nodes calls this. Such a wait may have no end while the node lacks its real
+    /// directory, and no host watches that yet.
+    /// </summary>
+    /// <exception cref="StartRefusedException">The node's directory is lost to this process for good.</exception>
+    public void ThrowIfLost()
+    {
+        if (ownership?.Check() is { IsFinal: true } loss)
+            throw new StartRefusedException(loss.Reason);
     }
 
     public void Create()

@@ -1,4 +1,5 @@
 using GrainDb.Api.Admin;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Access;
 using GrainDb.Interfaces.Errors;
@@ -35,6 +36,7 @@ internal sealed class HostedMember(MemberOptions options, NodeOptions node, ISer
         using var givenUp = cancellationToken.Register(_stopping.Cancel);
         _member = await GroupMember.StartAsync(
             options,
+            services.GetRequiredService<DirectoryOwnership>(),
             TimeProvider.System,
             services.GetRequiredService<ILoggerFactory>(),
             _stopping.Token

@@ -121,6 +121,9 @@ public sealed record EmbeddedSize(int Nodes)
         );
     }
 
+    /// <summary>The nodes whose directories the next <see cref="Prepare"/> deletes.</summary>
+    internal static IReadOnlyList<string> FindRemoved(string directory) => Load(directory)?.Removed ?? [];
+
     internal static bool Exists(string directory) => PathStatus.IsFile(PathIn(directory));
 
     private static EmbeddedSize? Load(string directory)

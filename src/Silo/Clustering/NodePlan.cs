@@ -1,4 +1,5 @@
 using System.Net;
+using GrainDb.Engine.Storage;
 using GrainDb.Grains.Hosting;
 using GrainDb.Grains.Node;
 using GrainDb.Grains.Placement.Links;
@@ -28,6 +29,9 @@ public sealed record NodePlan(
 
     /// <summary>Whether the silo replaces one that this process has lost.</summary>
     public bool IsComeback { get; init; }
+
+    /// <summary>The process's ownership of the node's directory, which outlives each host.</summary>
+    internal DirectoryOwnership? Ownership { get; init; }
 
     /// <summary>Gives the silo the cluster's own membership table; null with another one.</summary>
     public Action<ISiloBuilder>? AddMembership { get; init; }

@@ -1,3 +1,5 @@
+using GrainDb.Engine.Storage;
+
 namespace GrainDb.Silo.Clustering;
 
 /// <summary>
@@ -22,8 +24,8 @@ internal sealed class SiloLoss : IFatalErrorHandler
 
     public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) =>
         Report(
-            context?.StartsWith(OrleansDeath, StringComparison.Ordinal) == true
-                ? DeclaredDead
-                : $"Orleans failed in {sender?.GetType().Name}.{context}: {exception}".ReplaceLineEndings(" ")
+            typeof(DirectoryOwnership).Equals(sender) ? context!
+            : context?.StartsWith(OrleansDeath, StringComparison.Ordinal) == true ? DeclaredDead
+            : $"Orleans failed in {sender?.GetType().Name}.{context}: {exception}".ReplaceLineEndings(" ")
         );
 }

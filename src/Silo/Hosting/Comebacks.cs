@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using GrainDb.Grains.Hosting;
-using GrainDb.Membership;
+using GrainDb.Engine.Storage;
+using GrainDb.Membership.Starting;
 
 namespace GrainDb.Silo.Hosting;
 
@@ -55,20 +55,18 @@ internal sealed partial class Comebacks : IDisposable
         return TimeSpan.Zero;
     }
 
-    /// <summary>
-    /// A volume that is away may be why the node was lost. A new host would begin an empty directory in its place.
-    /// </summary>
-    public async Task WaitForDataAsync(IEnumerable<NodeOptions> nodes, CancellationToken shutdown)
+    /// <summary>A volume that is away may be why the node was lost. A new host could not open its directory.</summary>
+    /// <exception cref="StartRefusedException">The directory is lost to this process for good.</exception>
+    public async Task WaitForDataAsync(string node, DirectoryOwnership ownership, CancellationToken shutdown)
     {
-        foreach (var node in nodes)
+        string? logged = null;
+        while (!shutdown.IsCancellationRequested && ownership.Check() is { } loss)
         {
-            string? logged = null;
-            while (!shutdown.IsCancellationRequested && FindProblem(node.DataDirectory) is { } problem)
-            {
-                if (problem != logged)
-                    LogDataAway(node.Name, logged = problem);
-                await Task.Delay(Pause, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
+            if (loss.IsFinal)
+                throw new StartRefusedException($"node {node}: {loss.Reason}");
+            if (loss.Reason != logged)
+                LogDataAway(node, logged = loss.Reason);
+            await Task.Delay(Pause, shutdown).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -82,18 +80,6 @@ internal sealed partial class Comebacks : IDisposable
     }
 
     public void Dispose() => _meter.Dispose();
-
-    private static string? FindProblem(string directory)
-    {
-        try
-        {
-            return Founding.HasData(directory) ? null : $"{directory} has no node.json";
-        }
-        catch (IOException exception)
-        {
-            return exception.Message;
-        }
-    }
 
     [LoggerMessage(
         EventId = 9210,

@@ -1,6 +1,7 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
+using GrainDb.Membership;
 using GrainDb.Membership.Starting;
 using GrainDb.Silo.Clustering;
 using GrainDb.Silo.Configuration;
@@ -74,6 +75,22 @@ public static class DataDirectories
             );
         held.Write($"{Environment.ProcessId}\n");
         return held;
+    }
+
+    /// <summary>
+    /// The lock of <see cref="LockEmbedded"/> ends with its mount, and a process takes only the locks of its nodes
+    /// again. So a start looks at those too, before it changes the files that the nodes share.
+    /// </summary>
+    /// <exception cref="StartRefusedException">A node runs in this directory.</exception>
+    internal static void RequireStopped(EmbeddedOptions options, string node)
+    {
+        if (!PathStatus.UnlessDenied(() => Founding.HasData(node)))
+            return;
+        RequirePermissions(Path.GetFileName(node), node);
+        using var free = new NativeFileSystem().TryLockDirectory(node)
+            ?? throw new StartRefusedException(
+                $"{Settings.Data.Option} {options.DataDirectory}: in use by another graindb process ({node} is locked)"
+            );
     }
 
     private static bool IsOfEmbedded(string path) =>

@@ -95,6 +95,8 @@ internal static class NodeHost
         builder.Logging.AddProcessLogging(options, configuration, start);
         var files = new FencedFileSystem(new MeteredFileSystem(new NativeFileSystem(), time));
         builder.Services.AddSingleton(files).AddSingleton<IWalFileSystem>(files);
+        if (plan.Ownership is { } ownership)
+            builder.Services.AddSingleton(ownership);
         builder.Services.AddSingleton(time);
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         builder.Services.AddSingleton(options.Replication);

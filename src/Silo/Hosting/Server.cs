@@ -41,6 +41,9 @@ public sealed class Server : IAsyncDisposable
     private readonly ReadyLines _readyLines;
     private readonly StartPhase _start = new();
     private readonly Stopwatch _stopping = new();
+
+    /// <summary>By the node's name.</summary>
+    private readonly Dictionary<string, DirectoryOwnership> _ownerships = new(StringComparer.Ordinal);
     private ServerOptions _options;
     private IReadOnlyList<HttpBinding> _addresses;
     private FileLock? _dataLock;
@@ -171,9 +174,9 @@ public sealed class Server : IAsyncDisposable
             logging.AddProcessLogging(_options, _configuration, _start);
             logging.Services.PostConfigure<LoggerFilterOptions>(FormerLogCategories.Apply);
         });
-        _readyLines.Cluster = (
-            _member = await GroupMember.StartAsync(node.Member, TimeProvider.System, _memberLogs, shutdown)
-        ).Directory;
+        var ownership = OwnershipOf(node.Name, node.NodeDirectory);
+        _member = await GroupMember.StartAsync(node.Member, ownership, TimeProvider.System, _memberLogs, shutdown);
+        _readyLines.Cluster = _member.Directory;
         return [.. NodePlan.For(_options, _size).Select(_member.Complete)];
     }
 
@@ -205,12 +208,15 @@ public sealed class Server : IAsyncDisposable
             if (!await GiveUpAsync(group, node, reason))
                 return ExitCode.Failed;
             await Task.Delay(pause, shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await comebacks.WaitForDataAsync(plans.Take(group.Nodes.Count).Select(plan => plan.Node), shutdown.Token);
+            foreach (var name in group.Nodes.Select(each => each.Name))
+                await comebacks.WaitForDataAsync(name, _ownerships[name], shutdown.Token);
             if (shutdown.Token.IsCancellationRequested)
                 return await StopAsync(front.StopAsync, shutdown.ByOperator);
             if (_options is EmbeddedOptions embedded)
             {
-                // Nodes may have been removed meanwhile.
+                // Nodes may have been removed meanwhile. Their directories go, and one of the same name begins anew.
+                foreach (var name in EmbeddedSize.FindRemoved(embedded.DataDirectory))
+                    _ownerships.Remove(name);
                 _size = _regions is null ? EmbeddedSize.Prepare(embedded) : null;
                 plans = await PlanAsync(shutdown.Token);
             }
@@ -225,7 +231,16 @@ public sealed class Server : IAsyncDisposable
         ShutdownSignal shutdown
     )
     {
-        var nodes = front.BuildNodes(plans.Select(plan => plan with { IsComeback = isComeback }), start);
+        var nodes = front.BuildNodes(
+            plans.Select(plan =>
+                plan with
+                {
+                    IsComeback = isComeback,
+                    Ownership = OwnershipOf(plan.Node.Name, plan.Node.DataDirectory),
+                }
+            ),
+            start
+        );
         var group = new NodeGroup(
             nodes,
             _size,
@@ -246,6 +261,10 @@ public sealed class Server : IAsyncDisposable
 
         return group;
     }
+
+    private DirectoryOwnership OwnershipOf(string node, string directory) =>
+        _ownerships.GetValueOrDefault(node)
+        ?? (_ownerships[node] = new(new NativeFileSystem(), directory, Guid.NewGuid()));
 
     private async Task StartAsync(NodeGroup group, StartPhase start)
     {
@@ -386,7 +405,11 @@ public sealed class Server : IAsyncDisposable
             case EmbeddedOptions embedded:
                 _dataLock = DataDirectories.LockEmbedded(embedded);
                 foreach (var path in Directory.GetDirectories(embedded.DataDirectory))
+                {
                     ReplicaManifest.RefuseNewer(new NativeFileSystem(), path);
+                    DataDirectories.RequireStopped(embedded, path);
+                }
+
                 _regions = EmbeddedRegions.Prepare(embedded);
                 if (_regions is null)
                     _size = EmbeddedSize.Prepare(embedded);

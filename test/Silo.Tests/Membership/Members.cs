@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using GrainDb.Engine.Storage;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ring;
 using GrainDb.Membership;
 using GrainDb.Membership.Leading;
@@ -92,6 +94,7 @@ internal sealed class Members : IAsyncDisposable
         var options = (SingleNodeOptions)ServerOptionsReader.Read(new ConfigurationBuilder().Build(), settings);
         var member = await GroupMember.StartAsync(
             options.Member,
+            new DirectoryOwnership(new NativeFileSystem(), options.NodeDirectory, Guid.NewGuid()),
             time ?? TimeProvider.System,
             NullLoggerFactory.Instance,
             Token

@@ -54,13 +54,18 @@ internal sealed class VolumeTroubles
 
     private void TakeAway(Machine node, string directory)
     {
-        var kind = (AbsenceKind)_random.Next(directory == node.Settings.DataDirectory ? 3 : 2);
+        var kind = (AbsenceKind)_random.Next(directory == node.Settings.DataDirectory ? 4 : 2);
+
+        // No look for the mark can see a copy that is there only for the one call between two looks.
+        var leastCalls = kind == AbsenceKind.OldCopy ? 2 : 1;
         var away = node.Absence = new(directory, kind)
         {
             AfterCalls = _random.Next(2) == 0 ? 0 : _random.Next(250),
-            ForCalls = _random.Next(4) == 0 ? 1 + _random.Next(20) : int.MaxValue,
+            ForCalls = _random.Next(4) == 0 ? leastCalls + _random.Next(20) : int.MaxValue,
             EndsHandles = _random.Next(2) == 0,
         };
+        if (kind == AbsenceKind.OldCopy)
+            away.Below = node.CopyBeforeStart!;
         node.HadDiskError = true;
         node.Trace($"{directory} goes away after {away.AfterCalls} calls, for at most {away.ForCalls}: {kind}");
     }

@@ -79,6 +79,9 @@ internal sealed class Machine
     /// <summary>What is away of its disk; null for nothing.</summary>
     public Absence? Absence { get; set; }
 
+    /// <summary>Its disk as the last process found it; null in a run whose disks never go away.</summary>
+    public FaultyFileSystem? CopyBeforeStart { get; private set; }
+
     /// <summary>Whether it may have found its volume without a replica, which a leader may then replace.</summary>
     public bool HadMissingDirectory { get; set; }
 
@@ -100,8 +103,12 @@ internal sealed class Machine
     {
         if (IsUp)
             Kill();
-        if (Absence is { Kind: AbsenceKind.MountPoint })
-            Absence.Kind = AbsenceKind.NotFound; // a start in an empty directory makes a new node, as after a wipe
+
+        // A start in an empty directory makes a new node, as after a wipe. One on an old copy breaks an assumption.
+        if (Absence is { Kind: AbsenceKind.MountPoint or AbsenceKind.OldCopy })
+            Absence.Kind = AbsenceKind.NotFound;
+        if (_cluster.Profile.HasAbsences)
+            CopyBeforeStart = Disk.AfterPowerLoss(CrashOutcome.KeepUnsynced);
         var program = Program = new(_cluster, this, _cluster.World.NewRandom($"start {++_starts} of {Name}"));
         Trace("starts");
         Process.Died = () =>

@@ -11,6 +11,9 @@ public enum AbsenceKind
 
     /// <summary>An empty directory of another disk. What is written there is hidden when the volume returns.</summary>
     MountPoint,
+
+    /// <summary>A copy of the directory from before the process started, left below the mount point.</summary>
+    OldCopy,
 }
 
 /// <summary>A directory is away with all that it has, and comes back unchanged. Its open files fail.</summary>
@@ -37,7 +40,12 @@ public sealed class Absence(string directory, AbsenceKind kind)
 
     internal bool IsOn => HasBegun && _calls - AfterCalls <= ForCalls;
 
-    internal FaultyFileSystem MountPoint => field ??= NewMountPoint();
+    /// <summary>The disk that has the mount point. It is empty, unless it is given an old copy.</summary>
+    public FaultyFileSystem Below
+    {
+        get => field ??= NewMountPoint();
+        set;
+    }
 
     internal void CountCall() => _calls++;
 

@@ -75,7 +75,7 @@ public sealed class RemovableVolume(IWalFileSystem disk, Func<Absence?> absence)
         if (away.EndsHandles && !_remounts.Contains(away))
             _remounts.Add(away);
         return !away.Covers(path) ? disk
-            : away.Kind == AbsenceKind.MountPoint ? away.MountPoint
+            : away.Kind is AbsenceKind.MountPoint or AbsenceKind.OldCopy ? away.Below
             : away.Kind == AbsenceKind.NotFound ? null
             : throw Away(path, InputOutputError);
     }

@@ -68,6 +68,7 @@ internal sealed class NodeProcess
                 DatabaseTime = agreed,
                 Clock = Timestamps,
                 Files = Volume is null ? disk : Volume,
+                EndProcess = reason => cluster.World.Fail($"{Name} ends although its volume may return: {reason}"),
                 Nodes = Calls,
                 TransportOf = transport.Of,
                 Carrier = transport,

@@ -57,6 +57,19 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         await CloseAsync(slot, checkpoint: true, cancellationToken);
     }
 
+    /// <summary>
+    /// Takes the replicas in memory out of service, as after a failure of their disk. It does not wait for their locks,
+    /// because a disk may hang.
+    /// </summary>
+    public void CloseAll(string reason)
+    {
+        foreach (var slot in Open)
+        {
+            slot.Life.DiskFailed(reason);
+            CloseIfBrokenAsync(slot).Abandon();
+        }
+    }
+
     public async Task RetireAsync(RangeId range)
     {
         var slot = SlotOf(range);
@@ -205,6 +218,13 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             await scheduler.RunAsync(() => WriteCheckpoint(slot, pace: null, cancellationToken));
         await slot.CloseAsync(scheduler);
         slot.Life.Closed();
+    }
+
+    private async Task CloseIfBrokenAsync(TSlot slot)
+    {
+        using var turn = await InterruptAsync(slot);
+        if (slot.Life.BrokenReason is not null)
+            await CloseAsync(slot, checkpoint: false, CancellationToken.None);
     }
 
     private bool MayHaveFiles(RangeId range)

@@ -52,6 +52,13 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
         }
     }
 
+    /// <summary>Takes all replicas out of service, as after a failure of their disk.</summary>
+    public void CloseAll(string reason)
+    {
+        voting.CloseAll(reason);
+        eventual.CloseAll(reason);
+    }
+
     private ReplicaSize[] Measure()
     {
         var open = Open.ToLookup(slot => slot.Range.Value, slot => slot.Logged);

@@ -1,94 +1,135 @@
-using System.Text;
 using GrainDb.Engine.Wal;
 
 namespace GrainDb.Engine.Storage;
 
 /// <summary>
-/// Tells a volume that is away from files that are gone. A lost mount leaves nothing, or an empty directory, in which
-/// each file is "not found" and new ones can be made. A late mount puts other files under the same paths. So while the
-/// node's own anchor cannot be found, no file counts as missing, and none is changed by its path: these calls fail as
-/// after an I/O error.
+/// The files of a data directory, for as long as it belongs to this process. A lost mount leaves nothing, an empty
+/// directory, or an older copy under the same paths. A late mount puts other files there, and after a remount another
+/// process can take the directory. So while the process's mark cannot be found, no file counts as missing or present,
+/// none is opened or changed, and no flush succeeds: these calls fail as after an I/O error.
 /// </summary>
-internal sealed class AnchoredFileSystem(IWalFileSystem inner) : IWalFileSystem
+internal sealed class AnchoredFileSystem(IWalFileSystem inner, DirectoryOwnership ownership) : IWalFileSystem
 {
-    private const int NoSuchFile = 2;
+    // The volume may have been away only between two looks for the mark, so these confirm that something is missing.
+    public bool DirectoryExists(string path) =>
+        Guard(() => inner.DirectoryExists(path) || Guard(() => inner.DirectoryExists(path)));
 
-    private (string Path, byte[] Mark)? _anchor;
+    public bool FileExists(string path) => Guard(() => inner.FileExists(path) || Guard(() => inner.FileExists(path)));
 
-    /// <summary>From now on, the volume is there only while this file names this incarnation.</summary>
-    public void AnchorAt(string path, Guid incarnation) => _anchor = (path, Encoding.UTF8.GetBytes($"{incarnation}"));
+    public IReadOnlyList<string> ListFiles(string directory) => List(() => inner.ListFiles(directory));
 
-    // The volume may have come back between the first look and the anchor, so these look again.
-    public bool DirectoryExists(string path) => inner.DirectoryExists(path) || Present().DirectoryExists(path);
+    public IReadOnlyList<string> ListDirectories(string directory) => List(() => inner.ListDirectories(directory));
 
-    public bool FileExists(string path) => inner.FileExists(path) || Present().FileExists(path);
+    public IWalFile Open(string path) => new AnchoredFile(OpenExisting(() => inner.Open(path)), ownership);
 
-    public IReadOnlyList<string> ListFiles(string directory) =>
-        inner.ListFiles(directory) is [_, ..] names ? names : Present().ListFiles(directory);
+    public IWalFile OpenRead(string path) => OpenExisting(() => inner.OpenRead(path));
 
-    public IReadOnlyList<string> ListDirectories(string directory) =>
-        inner.ListDirectories(directory) is [_, ..] names ? names : Present().ListDirectories(directory);
+    public IWalFile Create(string path) => new AnchoredFile(Guard(() => inner.Create(path)), ownership);
 
-    public IWalFile Open(string path)
-    {
-        _ = Present();
-        return Open(path, static (files, name) => files.Open(name));
-    }
+    public void CreateDirectory(string path) => Guard(() => inner.CreateDirectory(path));
 
-    public IWalFile OpenRead(string path) => Open(path, static (files, name) => files.OpenRead(name));
+    public void DeleteDirectory(string path) => Guard(() => inner.DeleteDirectory(path));
 
-    public IWalFile Create(string path) => Present().Create(path);
+    public void SyncDirectory(string path) => Guard(() => inner.SyncDirectory(path));
 
-    public void CreateDirectory(string path) => Present().CreateDirectory(path);
+    public void Delete(string path) => Guard(() => inner.Delete(path));
 
-    public void DeleteDirectory(string path) => Present().DeleteDirectory(path);
+    bool IWalFileSystem.TryDelete(string path) => Guard(() => inner.TryDelete(path));
 
-    /// <summary>Each durable change of a name ends here. So none counts that was made in the volume's place.</summary>
-    public void SyncDirectory(string path)
-    {
-        Present().SyncDirectory(path);
-        _ = Present();
-    }
+    public void Link(string from, string to) => Guard(() => inner.Link(from, to));
 
-    public void Delete(string path) => Present().Delete(path);
-
-    bool IWalFileSystem.TryDelete(string path) => Present().TryDelete(path);
-
-    public void Link(string from, string to) => Present().Link(from, to);
-
-    public void Rename(string from, string to) => Present().Rename(from, to);
+    public void Rename(string from, string to) => Guard(() => inner.Rename(from, to));
 
     public long FreeBytes(string directory) => inner.FreeBytes(directory);
 
-    public IDisposable? TryLockDirectory(string directory) => Present().TryLockDirectory(directory);
+    public IDisposable? TryLockDirectory(string directory) => Guard(() => inner.TryLockDirectory(directory));
 
-    private IWalFile Open(string path, Func<IWalFileSystem, string, IWalFile> open)
+    private IReadOnlyList<string> List(Func<IReadOnlyList<string>> list) =>
+        Guard(list) is [_, ..] names ? names : Guard(list);
+
+    private IWalFile OpenExisting(Func<IWalFile> open)
     {
         try
         {
-            return open(inner, path);
+            return Guard(open);
         }
         catch (FileNotFoundException)
         {
-            return open(Present(), path);
+            return Guard(open);
         }
     }
 
-    private IWalFileSystem Present()
+    private void Guard(Action call) =>
+        Guard(() =>
+        {
+            call();
+            return true;
+        });
+
+    /// <summary>
+    /// The look before the call keeps it away from foreign files. The look after it keeps a call that has met foreign
+    /// files all the same from counting.
+    /// </summary>
+    private T Guard<T>(Func<T> call)
     {
-        if (_anchor is not var (path, mark))
-            return inner;
+        ownership.Require();
+        var result = default(T);
         try
         {
-            return DurableFile.ReadAll(inner, path).AsSpan().IndexOf(mark) >= 0
-                ? inner
-                : throw new WalIOException("read", path, 0, "this is another data directory now; restart the node");
+            result = call();
+            ownership.Require();
+            return result;
         }
-        catch (Exception exception)
-            when (exception is FileNotFoundException or WalCorruptionException or WalIOException { Operation: "pread" })
+        catch (IOException)
         {
-            // As a failed read, it would pass for a bad sector in the caller's own file.
-            throw new WalIOException("open", path, NoSuchFile, "the data volume is away");
+            (result as IDisposable)?.Dispose();
+            ownership.Require(); // a volume that is away explains the failure better
+            throw;
         }
+    }
+
+    /// <summary>
+    /// A handle can outlive its mount, and then still reaches files that another process has taken. That process
+    /// replaces the mark before it reads anything. So it reads all that was flushed while the mark was still there.
+    /// </summary>
+    private sealed class AnchoredFile(IWalFile file, DirectoryOwnership ownership) : IWalFile
+    {
+        public string Path => file.Path;
+
+        public long Length => file.Length;
+
+        public int Read(long offset, Span<byte> destination) => file.Read(offset, destination);
+
+        public void Write(long offset, ReadOnlySpan<byte> source)
+        {
+            ownership.Require();
+            file.Write(offset, source);
+        }
+
+        public void Preallocate(long length)
+        {
+            ownership.Require();
+            file.Preallocate(length);
+        }
+
+        public void SetLength(long length)
+        {
+            ownership.Require();
+            file.SetLength(length);
+        }
+
+        public void SyncData()
+        {
+            file.SyncData();
+            ownership.Require();
+        }
+
+        public void Sync()
+        {
+            file.Sync();
+            ownership.Require();
+        }
+
+        public void Dispose() => file.Dispose();
     }
 }

@@ -51,7 +51,6 @@ internal sealed class JournalUpkeep(
     /// <summary>Emptying also removes the records of deleted replicas from the disk.</summary>
     private void Restart(Journal journal)
     {
-        storage.RenewLock();
         journal.Empty();
         _hasDeletions = false;
         if (storage.Room.CheckRoom(FreeLaps * journal.Sizes.LapBytes) is not null)

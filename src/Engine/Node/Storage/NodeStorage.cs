@@ -27,10 +27,9 @@ internal sealed class NodeStorage
     private readonly ILogger<NodeStorage> _logger;
     private readonly Func<Guid> _newId;
     private readonly string _rangesDirectory;
-    private readonly AnchoredFileSystem _volume;
     private readonly IStorageSettings _options;
     private readonly TaskCompletionSource<bool> _admission = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private IDisposable? _lock;
+    private IDisposable? _claim;
     private NodeIdentity? _identity;
     private ReplicaManifest? _manifest;
     private Tails? _tails;
@@ -43,7 +42,8 @@ internal sealed class NodeStorage
         JournalSizes journal,
         IWalFileSystem files,
         Func<Guid> newId,
-        ILogger<NodeStorage> logger
+        ILogger<NodeStorage> logger,
+        DirectoryOwnership? ownership = null
     )
     {
         _node = node;
@@ -51,7 +51,7 @@ internal sealed class NodeStorage
         _newId = newId;
         _logger = logger;
         _rangesDirectory = Path.Combine(node.DataDirectory, RangesName);
-        _volume = new(files);
+        Ownership = ownership ?? new(files, node.DataDirectory, newId());
         Reserve = new DiskReserve { WriteBytes = node.MaxValueBytes };
         Room = new DiskRoom(
             files,
@@ -59,9 +59,11 @@ internal sealed class NodeStorage
             () => options.Wal.ReservedFreeBytes + Reserve.Bytes + Reserve.WriteBytes,
             options.Wal.MaxSegmentBytes
         );
-        Files = new ReservingFileSystem(_volume, Room);
+        Files = new ReservingFileSystem(new AnchoredFileSystem(files, Ownership), Room);
         Journal = new(Files, JournalPath, journal, tail => Tails.Park(tail));
     }
+
+    public DirectoryOwnership Ownership { get; }
 
     public IWalFileSystem Files { get; }
 
@@ -110,6 +112,7 @@ internal sealed class NodeStorage
     /// <summary>Permanently assigns the data directory to a database.</summary>
     public void JoinDatabase(Guid databaseId)
     {
+        Ownership.NoteJoined();
         var joined = Identity with { DatabaseId = databaseId };
         joined.Save(Files, _node.DataDirectory);
         _identity = joined;
@@ -317,9 +320,8 @@ internal sealed class NodeStorage
             );
         try
         {
-            _lock = DirectoryLock.Acquire(Files, _node.DataDirectory);
+            _claim = Ownership.Claim();
             _identity = NodeIdentity.LoadOrCreate(Files, _node.DataDirectory, _node.Name, _newId);
-            _volume.AnchorAt(Path.Combine(_node.DataDirectory, NodeIdentity.FileName), _identity.Incarnation);
             Files.SyncDirectory(_node.DataDirectory); // a killed process may have left its manifest only in the cache
             _manifest = ReplicaManifest.Load(Files, _node.DataDirectory);
             _tails = new(Files, _node.DataDirectory, _manifest, _manifestLock, _logger);
@@ -343,7 +345,7 @@ internal sealed class NodeStorage
         }
         catch (Exception exception)
         {
-            _lock?.Dispose();
+            _claim?.Dispose();
             if (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
                 throw new NodeStartException($"node {_node.Name}: {exception.Message}");
             throw;
@@ -366,11 +368,7 @@ internal sealed class NodeStorage
         finally
         {
             Journal.Dispose();
-            lock (_manifestLock)
-            {
-                _lock?.Dispose();
-                _lock = null;
-            }
+            _claim?.Dispose();
         }
     }
 
@@ -385,18 +383,6 @@ internal sealed class NodeStorage
                 return;
             Journal.Create(Files, JournalPath);
             Manifest.SetJournal(exists: true);
-        }
-    }
-
-    /// <summary>Takes the directory's lock again if that has ended with its mount.</summary>
-    public void RenewLock()
-    {
-        lock (_manifestLock)
-        {
-            if (_lock is null || Files.TryLockDirectory(_node.DataDirectory) is not { } renewed)
-                return;
-            _lock.Dispose();
-            _lock = renewed;
         }
     }
 

@@ -12,6 +12,8 @@ internal static class StorageFaults
         OpenMissingAsEmpty = new(),
         // A replica that fails while a job fills it is not opened again.
         OverlookFailure = new(),
+        // A process takes each directory with the node's identity for its own, also an older copy.
+        TrustAnyCopy = new(),
         // The manifest gets its name before its bytes are durable.
         RenameBeforeSync = new();
 }

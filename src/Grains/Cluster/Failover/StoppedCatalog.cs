@@ -29,7 +29,7 @@ internal sealed class StoppedCatalog(
     /// <exception cref="NodeStartException">The catalog cannot be recovered on this node.</exception>
     public (string Plan, IReadOnlyList<string> Lines) Preview()
     {
-        using var stopped = DirectoryLock.Acquire(files, directory);
+        using var stopped = DirectoryOwnership.ClaimOnce(files, directory);
         var manifest = ReplicaManifest.Load(files, directory);
         using var old = OpenOld(manifest);
         var recovery = Read(old);
@@ -46,7 +46,7 @@ internal sealed class StoppedCatalog(
     /// <inheritdoc cref="Preview"/>
     public void Recover(string plan)
     {
-        using var stopped = DirectoryLock.Acquire(files, directory);
+        using var stopped = DirectoryOwnership.ClaimOnce(files, directory);
         var manifest = ReplicaManifest.Load(files, directory);
         using (var current = OpenOld(manifest))
         {

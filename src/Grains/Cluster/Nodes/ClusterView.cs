@@ -3,6 +3,7 @@ using GrainDb.Engine.Control;
 using GrainDb.Engine.Jobs;
 using GrainDb.Engine.Jobs.Moves;
 using GrainDb.Engine.Life;
+using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ring;
 using GrainDb.Engine.Storage;
@@ -26,6 +27,7 @@ internal sealed partial class ClusterView(
     MetaRequests meta,
     DatabaseMembership membership,
     NodeStorage storage,
+    VolumeWatch volume,
     MemoryGuard memory,
     ClockWatch clocks,
     LiveNodes live,
@@ -365,7 +367,8 @@ internal sealed partial class ClusterView(
         Task.FromResult(
             !live.IsActive(silo.SiloAddress)
                 ? "the silo is not an active member of the cluster"
-                : clocks.NotReadyReason
+                : volume.Problem
+                    ?? clocks.NotReadyReason
                     ?? membership.NotReady
                     ?? (readsSuffice ? null : storage.Room.FullReason ?? memory.FullReason)
         );

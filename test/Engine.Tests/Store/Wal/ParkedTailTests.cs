@@ -158,16 +158,6 @@ public sealed class ParkedTailTests : IDisposable
         Assert.Equal(JournalHeader.Bytes, _rig.Disk.ReadAll(JournalPath).Length);
     }
 
-    [Fact]
-    public void A_volume_whose_reads_fail_does_not_pass_for_a_bad_sector()
-    {
-        _rig.Absence = new(Node, AbsenceKind.NotFound) { AfterCalls = 2 }; // the anchor opens, and has its length
-
-        var failure = Assert.Throws<WalIOException>(() => _rig.Storage.Files.Create($"{First}/probe"));
-
-        Assert.Equal("open", failure.Operation);
-    }
-
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
