@@ -117,12 +117,44 @@ internal sealed class ClusterNode : IAsyncDisposable
         StartingNodes.Add(_process);
     }
 
+    /// <summary>Starts a second process on the node's directory, with ports of its own.</summary>
+    public GrainDbProcess StartTwin() =>
+        GrainDbProcess.Start(
+            _workingDirectory,
+            [
+                .. _arguments.Select(
+                    (argument, index) =>
+                        _arguments.ElementAtOrDefault(index - 1) switch
+                        {
+                            "--http" => $"http://{_network.AddressOf(Number)}:{_network.TakePort()}",
+                            "--silo-port" or "--gateway-port" or "--cluster-port" => $"{_network.TakePort()}",
+                            _ => argument,
+                        }
+                ),
+            ]
+        );
+
     public Task ReadyAsync(CancellationToken cancellationToken) =>
-        Process.AnswersAsync($"{Url}/health/ready", HttpStatusCode.OK, cancellationToken);
+        AnswersAsync("/health/ready", HttpStatusCode.OK, cancellationToken);
+
+    public Task AnswersAsync(string path, HttpStatusCode status, CancellationToken cancellationToken) =>
+        Process.AnswersAsync(Url + path, status, cancellationToken);
+
+    /// <summary>Waits until its current process has logged a text.</summary>
+    public async Task LogsAsync(string text, CancellationToken cancellationToken)
+    {
+        var waited = Stopwatch.StartNew();
+        while (!Process.Errors.Contains(text, StringComparison.Ordinal))
+        {
+            if (waited.Elapsed > Hanging.Limit)
+                throw new TimeoutException($"{Name} does not log '{text}': {Process.Errors}");
+            await Task.Delay(50, cancellationToken); // between two looks at another process
+        }
+    }
 
     /// <summary>Waits as an operator does between two restarts.</summary>
     public Task MayStopAsync(CancellationToken cancellationToken) =>
-        Process.AnswersAsync($"{Url}/health/may-stop", HttpStatusCode.OK, cancellationToken);
+        AnswersAsync("/health/may-stop", HttpStatusCode.OK, cancellationToken);
 
     /// <summary>SIGKILL; the process is gone when this returns.</summary>
     public async Task KillAsync(CancellationToken cancellationToken)
@@ -131,8 +163,8 @@ internal sealed class ClusterNode : IAsyncDisposable
         await Process.ExitAsync(cancellationToken);
     }
 
-    /// <summary>Waits until its process has ended by itself.</summary>
-    public Task EndsAsync(CancellationToken cancellationToken) => Process.ExitAsync(cancellationToken);
+    /// <summary>Waits until its process has ended by itself, and returns the exit code.</summary>
+    public Task<int> EndsAsync(CancellationToken cancellationToken) => Process.ExitAsync(cancellationToken);
 
     public void Pause() => Process.Pause();
 

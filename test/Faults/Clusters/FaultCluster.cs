@@ -316,7 +316,7 @@ internal sealed class FaultCluster : IAsyncDisposable
     /// A database from <c>init</c> begins on one node. Waits until all its ranges have their replicas, and no move is
     /// left.
     /// </summary>
-    private async Task GrownAsync(CancellationToken cancellationToken)
+    public async Task GrownAsync(CancellationToken cancellationToken)
     {
         var waited = System.Diagnostics.Stopwatch.StartNew();
         while (

@@ -28,23 +28,41 @@ internal sealed class VolumeRun(FaultCluster cluster) : IAsyncDisposable
     /// <summary>Whether the database's own keyspaces must become healthy too.</summary>
     public bool ChecksAllKeyspaces { get; set; } = true;
 
+    /// <summary>The keys that must exist.</summary>
+    public List<string> AcknowledgedKeys => [.. _mustExist.Where(pair => pair.Value).Select(pair => pair.Key)];
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static async Task<VolumeRun> StartAsync(int nodes, Action<ClusterNode>? prepare = null)
+    public static async Task<VolumeRun> StartAsync(
+        int nodes,
+        Action<ClusterNode>? prepare = null,
+        bool hasOwnMembership = false
+    )
     {
         var cluster = await FaultCluster.StartEmptyAsync(
             nodes,
-            new LoopbackNetwork { HasOwnMembership = false },
+            new LoopbackNetwork { HasOwnMembership = hasOwnMembership },
             prepare,
             Token
         );
-        return new(cluster);
+        var run = new VolumeRun(cluster);
+        try
+        {
+            if (hasOwnMembership)
+                await cluster.GrownAsync(Token);
+            return run;
+        }
+        catch
+        {
+            await run.DisposeAsync();
+            throw;
+        }
     }
 
-    public static Task<VolumeRun> StartOnFaultyDisksAsync(int nodes)
+    public static Task<VolumeRun> StartOnFaultyDisksAsync(int nodes, bool hasOwnMembership = false)
     {
         Assert.SkipUnless(FaultyDisk.IsAvailable, "needs root, FUSE and python3-fusepy");
-        return StartAsync(nodes, node => node.MountFaultyDisk());
+        return StartAsync(nodes, node => node.MountFaultyDisk(), hasOwnMembership);
     }
 
     public static string ValueOf(string key) => $"<value of {key}>";
@@ -91,6 +109,15 @@ internal sealed class VolumeRun(FaultCluster cluster) : IAsyncDisposable
 
         return keys;
     }
+
+    /// <summary>Tries one put in each keyspace through each node.</summary>
+    public async Task AssertPutsFailAsync() =>
+        Assert.All(
+            await Task.WhenAll(
+                _keyspaces.SelectMany(_ => Nodes, (keyspace, node) => TryPutAsync(NewKey(keyspace), "", node))
+            ),
+            answer => Assert.True(answer.IsUnavailable, answer.ToString())
+        );
 
     public async Task DeleteAsync(string key)
     {

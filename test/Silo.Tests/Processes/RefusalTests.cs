@@ -170,6 +170,22 @@ public sealed class RefusalTests : IDisposable
     }
 
     [LongFact]
+    public async Task A_second_process_on_the_same_data_leaves_the_membership_alone_also_if_the_common_lock_has_ended()
+    {
+        var url = $"http://127.0.0.1:{TestPorts.Take()}";
+        await using var first = GrainDbProcess.Start(_directory.Path, "--nodes", "1", "--http", url);
+        await first.AnswersAsync($"{url}/health/ready", HttpStatusCode.OK, TestContext.Current.CancellationToken);
+        File.Delete(_directory["data/embedded.lock"]); // as after a remount, nobody has the lock of this path
+
+        Assert.Equal(
+            $"graindb: --data {_directory["data"]}: "
+                + $"in use by another graindb process ({_directory["data/node1"]} is locked)",
+            await RefusedAsync("--http", "http://127.0.0.1:0")
+        );
+        Assert.NotEmpty(Directory.GetFileSystemEntries(_directory["data/cluster"]));
+    }
+
+    [LongFact]
     public async Task A_second_process_for_the_same_node()
     {
         string[] Node(string membership, string url) =>
