@@ -12,13 +12,7 @@ public sealed partial class Keyspace<T>
     public Query<T> Query(Key prefix = default) =>
         new(
             new(new(prefix.Bytes, Suffix: ""), Format.Shape, (text, cancellationToken) =>
-                QueryAsync(
-                    text.ToBody(),
-                    row => row.ToEntry(row.ReadKey(), Format),
-                    Format.IsExact,
-                    QueriesOf040.OfKeys,
-                    cancellationToken
-                )
+                QueryAsync(text.ToBody(), row => row.ToEntry(row.ReadKey(), Format), Format.IsExact, cancellationToken)
             )
         );
 
@@ -35,12 +29,7 @@ public sealed partial class Keyspace<T>
         IReadOnlyList<Expression<Func<T, object?>>> fields,
         CancellationToken cancellationToken = default
     ) =>
-        BuildIndexAsync(
-            name,
-            new QueryText(prefix.Bytes, Suffix: "").ToIndex(fields, Format.Shape),
-            isTyped: true,
-            cancellationToken
-        );
+        BuildIndexAsync(name, new QueryText(prefix.Bytes, Suffix: "").ToIndex(fields, Format.Shape), cancellationToken);
 
     /// <summary>Deletes an index, whether or not it exists.</summary>
     public async Task DeleteIndexAsync(string name, CancellationToken cancellationToken = default) =>
@@ -55,13 +44,16 @@ public sealed partial class Keyspace<T>
         byte[] body,
         Converter<RowDocument, TItem> convert,
         bool isExact,
-        QueriesOf040? earlier,
         CancellationToken cancellationToken
     )
     {
-        var answer = await SendAsync(body);
-        if (answer.Failure is { Code: Failure.InvalidRequest } && earlier is not null)
-            answer = await earlier.AskAgainAsync(body, answer, SendAsync);
+        var answer = await _transport.SendAsync(
+            Call.Harmless(HttpMethod.Post, $"/v1/query/{UrlPath.Segment(Name)}", body, "application/json", _session)
+                .With("GrainDb-Consistency", _level.Header)
+                .Exact(isExact)
+                .Named("query", Name),
+            cancellationToken
+        );
         var page = answer.Read(WireJson.Default.QueryPage);
         return new(page.Items?.ConvertAll(convert) ?? [], page.Count, page.Cursor, page.ReadTimestamp)
         {
@@ -78,33 +70,15 @@ public sealed partial class Keyspace<T>
                 ))
                     ?? [],
         };
-
-        Task<Answer> SendAsync(byte[] json) =>
-            _transport.SendAsync(
-                Call.Harmless(HttpMethod.Post, $"/v1/query/{UrlPath.Segment(Name)}", json, "application/json", _session)
-                    .With("GrainDb-Consistency", _level.Header)
-                    .Exact(isExact)
-                    .Named("query", Name),
-                cancellationToken
-            );
     }
 
-    /// <summary>Only a typed definition is adapted to a node of 0.4.0. That of a person must get its refusal.</summary>
-    internal async Task BuildIndexAsync(
-        string name,
-        byte[] definition,
-        bool isTyped,
-        CancellationToken cancellationToken
-    )
+    internal async Task BuildIndexAsync(string name, byte[] definition, CancellationToken cancellationToken)
     {
         var path = IndexPath(name);
-        if (!IsReady(await (isTyped ? IndexesOf040.PutAsync(definition, PutAsync, GetAsync) : PutAsync(definition))))
+        if (!IsReady(await SendAsync(Call.WriteAgain(HttpMethod.Put, path, definition, "application/json"))))
             await IndexBuild.WaitAsync(async () => IsReady(await GetAsync()), _transport.Time, cancellationToken);
 
         static bool IsReady(Answer answer) => answer.Read(WireJson.Default.IndexDocument).State == "ready";
-
-        Task<Answer> PutAsync(byte[] json) =>
-            SendAsync(Call.WriteAgain(HttpMethod.Put, path, json, "application/json"));
 
         Task<Answer> GetAsync() => SendAsync(Call.Harmless(HttpMethod.Get, path));
 

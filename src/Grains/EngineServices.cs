@@ -105,7 +105,6 @@ internal static class EngineServices
         services.Offer(node => node.Requests.Open);
         services.Offer(node => node.Requests.Coordinators);
         services.Offer<ITransactionStore>(node => node.Requests.Transactions);
-        services.Offer(node => (TransactionFronts)node.Requests.Fronts!);
     }
 
     private static void Offer<T>(this IServiceCollection services, Func<EngineNode, T> part)
@@ -135,7 +134,7 @@ internal static class EngineServices
             TransportOf = provider.GetRequiredService<ReplicaTransport>().Of,
             Carrier = provider.GetRequiredService<EnvelopeCarrier>(),
             EventualCarrier = ActivatorUtilities.CreateInstance<EventualCarrier>(provider),
-            FrontsOf = regions => ActivatorUtilities.CreateInstance<TransactionFronts>(provider, regions),
+            Fronts = ActivatorUtilities.CreateInstance<TransactionFronts>(provider),
             Secrets = SecretNumbers.Next,
             OnTransactionAnswered = TransactionInstruments.Answered,
         };

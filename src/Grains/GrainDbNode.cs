@@ -78,7 +78,6 @@ public static class GrainDbNode
         services.AddSingleton<RemoteNodes>();
         services.AddSingleton<LiveNodes>();
         services.AddPart<HealthMonitor>();
-        GrainSearch.AddTo(services);
         services.AddSingleton<IGrainHomes, RangeHomes>();
         services.AddSingleton<CutOffRegion>();
         services.AddSingleton<SharedSettings>();

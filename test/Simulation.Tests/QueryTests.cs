@@ -28,7 +28,7 @@ public sealed class QueryTests
     }
 
     [LongFact]
-    public void Indexes_of_the_last_release_are_widened_under_writers_and_queries()
+    public void Narrow_indexes_are_widened_under_writers_and_queries()
     {
         using var made = DeliberateErrors.Make(typeof(IndexFaults), nameof(IndexFaults.BuildsNarrow));
 

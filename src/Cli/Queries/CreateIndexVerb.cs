@@ -57,7 +57,7 @@ internal sealed class CreateIndexVerb : KeyspaceVerb
         var (name, keyspace) = (context.Get(_name), Keyspace(context));
         var keys = new QueryText(ToKey(context, context.Get(_prefix)).Bytes, context.Get(_suffix) ?? "");
         var fields = context.Get(_fields)!.Select(each => QueryArguments.ReadField(_fields.Name, each));
-        await keyspace.BuildIndexAsync(name, keys.ToIndex(fields), isTyped: false, cancellationToken);
+        await keyspace.BuildIndexAsync(name, keys.ToIndex(fields), cancellationToken);
         context.Output.Result(
             await context.Connection.GetAsync(keyspace.IndexPath(name), cancellationToken),
             $"Index {name} is ready."

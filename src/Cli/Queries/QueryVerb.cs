@@ -83,13 +83,7 @@ internal sealed class QueryVerb : KeyspaceVerb
 
         Task<FoundPage<Row>> ReadAsync(QueryText asked, CancellationToken token) =>
             Keyspace(context)
-                .QueryAsync(
-                    asked.ToBody(),
-                    row => RowScan.ToRow(row, asked.KeysOnly),
-                    isExact: false,
-                    earlier: null,
-                    token
-                );
+                .QueryAsync(asked.ToBody(), row => RowScan.ToRow(row, asked.KeysOnly), isExact: false, token);
     }
 
     private static void PrintGroups(Output output, QueryText text, IReadOnlyCollection<FoundGroup> groups)

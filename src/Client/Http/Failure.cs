@@ -12,7 +12,6 @@ internal sealed record Failure(string Code, Outcome Outcome, string Detail)
 {
     public const string NoAnswer = "no_answer";
     public const string UntrustedCertificate = "untrusted_certificate";
-    public const string InvalidRequest = "invalid_request";
     public const string KeyNotFound = "key_not_found";
     public const string KeyspaceExists = "keyspace_exists";
     public const string VersionMismatch = "version_mismatch";

@@ -87,10 +87,6 @@ public sealed record SagaDefinition(string Name, int Version, IReadOnlyList<Saga
             ),
         ];
 
-    /// <summary>Whether a path has a quoted name, which a node of 0.4.0 would read as missing.</summary>
-    internal bool HasQuotedPath() =>
-        Steps.SelectMany(step => SagaTemplate.Texts(step.Input)).Any(text => SagaPath.Of(text) is { HasQuotes: true });
-
     /// <summary>Returns a path that needs <see cref="SagaState.HasExtendedPaths"/>; null if there is none.</summary>
     public string? FindExtendedPath() =>
         Steps

@@ -30,8 +30,6 @@ internal sealed class SagaPath
     private SagaPath(string text, Segment[] segments, SagaPath? unquoted) =>
         (_text, _segments, _unquoted) = (text, segments, unquoted);
 
-    public bool HasQuotes => _unquoted is not null;
-
     private Segment Root => _segments[0];
 
     /// <summary>Returns the path that a string of a template stands for; null if it is a text.</summary>

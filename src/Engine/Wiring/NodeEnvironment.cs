@@ -54,8 +54,8 @@ internal sealed record NodeEnvironment
 
     public required IEventualCarrier EventualCarrier { get; init; }
 
-    /// <summary>Makes the way to the grains of transactions; null if the host has none.</summary>
-    public Func<TransactionRegions, ITransactionFronts>? FrontsOf { get; init; }
+    /// <summary>The way to the grains of transactions; null if the host has none.</summary>
+    public ITransactionFronts? Fronts { get; init; }
 
     /// <summary>Random numbers that nobody can guess, for the ids of transactions and leases.</summary>
     public required Func<ulong> Secrets { get; init; }

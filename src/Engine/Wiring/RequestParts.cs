@@ -1,4 +1,3 @@
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Feeds;
 using GrainDb.Engine.Keys;
@@ -49,8 +48,7 @@ internal sealed class RequestParts : IDisposable
         Feeds = new(view, control.Requests, router, nodes, clock, time);
 
         Open = new(Context, new(host.Storage.TransitBytes), host.OnTransactionAnswered);
-        Fronts = host.FrontsOf?.Invoke(Regions);
-        Coordinators = new(Context, Open, Regions, nodes, view, Fronts, time);
+        Coordinators = new(Context, Open, Regions, nodes, view, host.Fronts, time);
         Search = new(view, nodes, Coordinators, control.Elections, clock, time);
         Outcomes = new(Coordinators, Search, nodes, view, time);
         Recovery = new(Context.Ranges, Context.Resolutions, clock);
@@ -83,7 +81,6 @@ internal sealed class RequestParts : IDisposable
     public ChangeFeed Feeds { get; }
 
     public OpenTransactions Open { get; }
-    public ITransactionFronts? Fronts { get; }
     public ITransactionStore Transactions { get; }
     public Coordinators Coordinators { get; }
 
@@ -130,8 +127,7 @@ internal sealed class RequestParts : IDisposable
             IsLedHere = range => leaders.FindLeader(range) is not null,
             EvaluatingRoutesOf = keyspace => view.Current?.FindActive(keyspace),
             AnchorRank = Regions.AnchorRank,
-            AreAllNodesNew = () => view.Current?.AllNodesKnow(NodeRow.FormatOf050) == true,
-            QueueOf = key => Context.AreAllNodesNew() ? Regions.QueueOf(key) : null,
+            QueueOf = Regions.QueueOf,
             AskQueue = async (range, claim) => await router.Leader(range).ClaimAsync(claim),
             UnreachableRegionOf = Regions.UnreachableRegionOf,
             WithOrigin = Regions.WithOrigin,

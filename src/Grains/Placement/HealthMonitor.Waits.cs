@@ -8,12 +8,35 @@ internal sealed partial class HealthMonitor
     /// <summary>How long a call that needs no suspected node may take on a busy machine.</summary>
     private static readonly TimeSpan SlowCall = TimeSpan.FromMilliseconds(150);
 
+    /// <summary>
+    /// How long a call that is on the right way waits before it checks again. A cut between two nodes can last, and
+    /// many calls wait on purpose.
+    /// </summary>
+    private static readonly TimeSpan PauseBetweenChecks = TimeSpan.FromSeconds(1);
+
     // Completes with the next round in which a node is suspected. A token, because many calls wait for it, and most end
     // before.
     private volatile CancellationTokenSource _alarm = new();
 
+    /// <summary>
+    /// Waits until a call ends. While a suspected node may hold it up, checks that it went the right way; returns false
+    /// if not.
+    /// </summary>
+    public async Task<bool> WatchAsync(Task call, Func<bool> isOnRightWay)
+    {
+        call.Ignore();
+        while (await MayHoldUpAsync(call))
+        {
+            if (!isOnRightWay())
+                return call.IsCompleted;
+            await call.WaitAsync(PauseBetweenChecks, Time).Quietly();
+        }
+
+        return true;
+    }
+
     /// <summary>Waits until a call ends, or is slow while a node is suspected. Returns true for the latter.</summary>
-    public async Task<bool> MayHoldUpAsync(Task call)
+    private async Task<bool> MayHoldUpAsync(Task call)
     {
         while (!call.IsCompleted)
         {

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Grains.Placement;
@@ -40,7 +38,6 @@ internal sealed class SagaActivation(
     SagaDefinitions definitions,
     SagaCalls calls,
     SagaHomes homes,
-    CatalogCache catalog,
     MemoryGuard memory,
     IHostApplicationLifetime host,
     DatabaseTime time,
@@ -165,7 +162,7 @@ internal sealed class SagaActivation(
                     input,
                     start.TraceParent,
                     hasExtendedPaths: true,
-                    sendsOutputs: catalog.Current?.AllNodesKnow(NodeRow.FormatOf050) ?? false,
+                    sendsOutputs: true,
                     done
                 ),
             budget.Left

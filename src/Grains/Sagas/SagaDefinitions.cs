@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Routing;
 using GrainDb.Engine.Sagas;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -24,8 +23,7 @@ internal sealed class SagaDefinitions(
     SagaServiceRegistry services,
     IEnumerable<SagaDefinition> builtIn,
     TimeProvider time,
-    ILogger<SagaDefinitions> logger,
-    CatalogCache? catalog = null
+    ILogger<SagaDefinitions> logger
 )
 {
     /// <summary>Beyond this number the cache is cleared.</summary>
@@ -66,8 +64,6 @@ internal sealed class SagaDefinitions(
 
         // What an earlier version has stored can be stored again.
         problems = [.. definition.FindUnreachable(), .. definition.FindUnsupportedPaths()];
-        if (definition.HasQuotedPath() && catalog?.Current?.AllNodesKnow(NodeRow.FormatOf050) != true)
-            problems = [.. problems, "a quoted name in a path needs release 0.5.0 on all nodes; upgrade them"];
         return
             problems.Count > 0 && (await ReadAsync(name, version, budget.Left, cancellationToken)).Failure is { } absent
             ? SagaDefinitionAnswer.Failed(absent.Code == ErrorCode.SagaDefinitionNotFound ? Unusable(problems) : absent)

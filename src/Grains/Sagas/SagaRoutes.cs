@@ -23,7 +23,7 @@ internal sealed class SagaRoutes(
     LocalRanges local,
     LeaderRoutes leaders,
     RangeRouter router,
-    GrainSearch search,
+    HealthMonitor health,
     IGrainFactory grains,
     TimeProvider time
 )
@@ -71,8 +71,8 @@ internal sealed class SagaRoutes(
         var began = time.GetTimestamp();
         try
         {
-            return await search.WatchAsync(call, () =>
-                Task.FromResult(!leaders.Finder.IsReplaced(range.Id, range, name, time.GetElapsedTime(began)))
+            return await health.WatchAsync(call, () =>
+                !leaders.Finder.IsReplaced(range.Id, range, name, time.GetElapsedTime(began))
             )
                 ? await call
                 : throw new LeaderReplacedException(range.Id);

@@ -10,19 +10,16 @@ using Orleans.Placement;
 namespace GrainDb.Grains.Transactions;
 
 /// <summary>
-/// The released address of a transaction, for programs and for nodes of 0.4.0. It passes each call on. It stays
+/// The released address of a transaction, for programs and for other regions. It passes each call on. It stays
 /// activated while this node has the transaction, so that the directory leads here.
 /// </summary>
 [PreferLocalPlacement]
 [GrainType(GrainTypes.Transaction)]
 [Reentrant]
 [Immovable]
-internal sealed class TransactionGrain(
-    Coordinators coordinators,
-    OpenTransactions open,
-    TransactionFronts fronts,
-    TimeProvider time
-) : Grain, ITransactionGrain
+internal sealed class TransactionGrain(Coordinators coordinators, OpenTransactions open, TimeProvider time)
+    : Grain,
+        ITransactionGrain
 {
     private static readonly TimeSpan Round = TimeSpan.FromSeconds(5);
 
@@ -34,8 +31,7 @@ internal sealed class TransactionGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        if (TransactionId.TryParse(this.GetPrimaryKeyString(), out _id))
-            fronts.NoteActivation(_id);
+        _ = TransactionId.TryParse(this.GetPrimaryKeyString(), out _id); // a key that is no id leaves none
         this.RegisterGrainTimer(
             static (self, _) => self.LeaveIfUnusedAsync(),
             this,

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using GrainDb.Client;
-using GrainDb.Client.Http;
 
 namespace GrainDb.Providers.Rows;
 
@@ -136,7 +135,6 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
                     query,
                     row => new Row(row.ReadKey().ToString(), row.ReadValue(), row.Version!),
                     isExact: false,
-                    QueriesOf040.OfStates,
                     cancellationToken
                 )
         );
@@ -151,7 +149,7 @@ internal sealed class ClientRows(GrainDbClient client) : IRows
     }
 
     public Task BuildIndexAsync(string keyspace, string name, byte[] definition, CancellationToken cancellationToken) =>
-        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, isTyped: true, cancellationToken));
+        CallAsync(() => client.Keyspace(keyspace).BuildIndexAsync(name, definition, cancellationToken));
 
     public Task DeleteIndexAsync(string keyspace, string name, CancellationToken cancellationToken) =>
         CallAsync(() => client.Keyspace(keyspace).DeleteIndexAsync(name, cancellationToken));

@@ -8,16 +8,18 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace GrainDb.Cluster.Tests.Nodes;
 
-/// <summary>A running node that answers as one of 0.3.0 does: without a format.</summary>
+/// <summary>A running node that answers as one of 0.4.0 does, or as an earlier one: without a format.</summary>
 public sealed class OldNodeTests
 {
     private const int Old = 2;
 
-    [LongFact]
-    public async Task It_counts_as_down_and_keeps_only_a_first_start_from_succeeding()
+    [LongTheory]
+    [InlineData(NodeRow.FormatOf040, "0.4.0")]
+    [InlineData(0, "0.3.0 or earlier")]
+    public async Task It_counts_as_down_and_keeps_only_a_first_start_from_succeeding(int format, string release)
     {
         using var directory = new TestDirectory();
-        var answers = new OldAnswers();
+        var answers = new OldAnswers(format);
         await using var cluster = await GrainDbCluster.StartAsync(
             directory,
             [1, 1, 1],
@@ -45,12 +47,12 @@ public sealed class OldNodeTests
 
         var refusal = await Assert.ThrowsAsync<NodeStartException>(() => cluster.RestartAsync(1));
 
-        Assert.Contains($"node {name} runs release 0.3.0 or earlier", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("0.4.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"node {name} runs release {release},", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("0.5.0 first, or stop all nodes", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(ofLastRelease, File.ReadAllText(manifest));
     }
 
-    private sealed class OldAnswers : IIncomingGrainCallFilter
+    private sealed class OldAnswers(int format) : IIncomingGrainCallFilter
     {
         public string? Node { get; set; }
 
@@ -58,7 +60,7 @@ public sealed class OldNodeTests
         {
             await context.Invoke();
             if (context.TargetId.Key.ToString() == Node && context.Result is MetaKnowledge knowledge)
-                context.Result = knowledge with { RecordFormat = 0 };
+                context.Result = knowledge with { RecordFormat = format };
         }
     }
 }

@@ -1,14 +1,9 @@
 using GrainDb.Cluster.Tests.Backups;
 using GrainDb.Cluster.Tests.Hosting;
-using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
-using GrainDb.Engine.Routing;
-using GrainDb.Interfaces.Backups;
-using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Recovery;
-using GrainDb.Interfaces.Ring;
 using static GrainDb.Cluster.Tests.Hosting.NodeRequests;
 
 namespace GrainDb.Cluster.Tests.Queries;
@@ -130,46 +125,7 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [LongFact]
-    public async Task Beside_an_old_node_queries_go_on_and_then_the_index_is_widened()
-    {
-        const string Typed =
-            "'prefix':'o/','limit':2,'orderBy':{'path':'$.total','read':{'ignoreCase':true,'defaults':[0]}}";
-        await _shop.SendAsync("PUT /v1/kv/shop/o/other", 201, "{'total':-1,'Total':1.5}");
-        await SetFormatAsync(NodeRow.FormatOf040);
-        await _shop.CreateIndexAsync();
-        await _shop.SendAsync($"PUT {_shop.IndexPath}-new", 503, "{'fields':[{'path':'$.total','as':'count'}]}");
-        var cursor = await _shop.CursorAsync();
-
-        Assert.Equal("1 -1", Shop.TotalsOf(await _shop.QueryAsync(Typed)));
-        await _shop.PutAsync(Enumerable.Range(1, 4_000));
-        var groups = await _shop.PagesAsync(",'groupBy':{'path':'$.total'}");
-        var sum = await _shop.QueryAsync("'sum':{'path':'$.total'},'where':{'path':'$.total','lt':3}");
-        var narrow = await _shop.QueryAsync(Typed);
-        Assert.Equal(
-            (4_000, 2, "-1 1"),
-            (
-                groups.Sum(page => page.GetProperty("groups").GetArrayLength()),
-                sum.GetProperty("sum").GetInt32(),
-                Shop.TotalsOf(narrow)
-            )
-        );
-
-        await SetFormatAsync(NodeRow.CurrentRecordFormat);
-        await _shop.SendAsync(
-            $"PUT {_shop.IndexPath}",
-            200,
-            "{'prefix':'o/','fields':[{'path':'$.total','default':0}]}"
-        );
-        await _shop.UntilReadyAsync();
-
-        var wide = await _shop.QueryAsync(Typed);
-        Assert.Equal(("1 -1", "totals"), (Shop.TotalsOf(wide), Text(wide, "index")));
-        Assert.Equal("2 3", Shop.TotalsOf(await _shop.QueryAsync($"{Typed},'cursor':'{Text(narrow, "cursor")}'")));
-        Assert.Equal("2 1 -1", await _shop.TotalsAsync(cursor));
-    }
-
-    [LongFact]
-    public async Task An_index_with_new_fields_is_restored_neither_by_an_old_node_nor_beside_one()
+    public async Task A_backup_with_fields_that_earlier_releases_lack_has_a_header_that_they_refuse()
     {
         using var directory = new TestDirectory();
         var backups = new BackupCluster(_cluster, new(), directory.Path);
@@ -178,13 +134,6 @@ public sealed class QueryTests : IAsyncLifetime
         await _shop.SendAsync($"PUT {_shop.IndexPath}-new", 201, "{'fields':[{'path':'$.total','as':'count'}]}");
         await backups.BackUpAsync(new("new"));
 
-        await SetFormatAsync(NodeRow.FormatOf040);
-
-        var refusal = await Assert.ThrowsAsync<GrainDbException>(() =>
-            backups.BeginAsync(new RestoreRequest("new", default, "shop", "copy"))
-        );
-        Assert.Matches("'totals-new'.*0.5.0 on all nodes", refusal.Failure.Detail);
-        await backups.RestoreAsync(new("plain", default, "shop", "copy"));
         Assert.Equal(("GRAINBK1", "GRAINBK2"), (HeaderOf("plain"), HeaderOf("new")));
 
         string HeaderOf(string name) => File.ReadAllText(Path.Combine(directory.Path, $"{name}.backup"))[..8];
@@ -362,17 +311,6 @@ public sealed class QueryTests : IAsyncLifetime
             _cluster.SetFreeBytes(node, null);
         await _shop.UntilReadyAsync();
         Assert.Equal("10 2 1", await _shop.TotalsAsync());
-    }
-
-    private async Task SetFormatAsync(int format)
-    {
-        // A running node would correct its own row.
-        var row = _shop.View.Members.First() with { Name = "old", State = NodeState.Joining, RecordFormat = format };
-        await _cluster
-            .Service<CatalogCache>(0)
-            .UpdateAsync(_ => [MetaChange.Put(MetaRows.NodeKey(row.Name), row)], Token);
-        for (var node = 0; node < 3; node++)
-            await _cluster.Service<CatalogCache>(node).RefreshAsync(Token);
     }
 
     private Task UntilAsync(Func<bool> holds) => _cluster.UntilAsync(() => Task.FromResult(holds()));

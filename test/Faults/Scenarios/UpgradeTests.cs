@@ -56,9 +56,8 @@ public sealed class UpgradeTests
         // What ended before the first stop met only the release, which was still compiling its code.
         var refused = load.Requests.Where(request => request.Returned >= stops[0].From && IsRefused(request)).ToList();
         var ended = refused.FindAll(request => IsOfEndedTransaction(request, stops));
-        var polls = refused.FindAll(request => IsPollOfStoppingRelease(request, stops));
-        var failed = refused.Except(ended).Except(polls).ToList();
-        Report.Say($"{load.Requests.Count} other requests, {ended.Count} of ended transactions, {polls.Count} polls");
+        var failed = refused.Except(ended).ToList();
+        Report.Say($"{load.Requests.Count} other requests, {ended.Count} of ended transactions");
 
         foreach (var slow in load.Requests.OrderByDescending(request => request.Returned - request.Invoked).Take(5))
             Report.Say($"slow: {slow.Kind} at {slow.Node}, from {slow.Invoked} to {slow.Returned}");
@@ -96,15 +95,6 @@ public sealed class UpgradeTests
                 && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To + Noticing),
             _ => false,
         };
-
-    /// <summary>
-    /// A node of 0.4.0 refuses a poll whose feed it is opening when its stop begins. Only such nodes stop here, and
-    /// <c>WatchRoutesTests</c> shows that today's nodes let it open.
-    /// </summary>
-    private static bool IsPollOfStoppingRelease(TimedRequest request, List<(TimeSpan From, TimeSpan To)> stops) =>
-        request is { Kind: "watch", Answer.Said: "503 unavailable" }
-        && stops.Exists(stop => request.Returned >= stop.From && request.Invoked <= stop.To)
-        && request.Answer.Text("detail") == "This node is stopping. Send the request to another node.";
 
     private static bool BlamesCoordinator(TimedRequest request) =>
         request.Answer.Text("detail")?.StartsWith("the transaction's node did not answer", StringComparison.Ordinal)

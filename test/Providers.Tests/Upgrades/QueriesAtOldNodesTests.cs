@@ -7,56 +7,34 @@ using Xunit;
 
 namespace GrainDb.Providers.Tests.Upgrades;
 
-/// <summary>At a node of the last release, a typed query finds what its lambda finds, or is refused.</summary>
+/// <summary>At a node of the last release, a typed query finds what its lambda finds.</summary>
 public sealed class QueriesAtOldNodesTests(Hosts hosts)
 {
-    private const string Refusal = "runs 0.4.0, it cannot";
-
     [LongTheory, InlineData(Form.Reflected), InlineData(Form.Newtonsoft), InlineData(Form.SystemJson)]
-    public async Task What_that_release_could_ask_is_answered_and_the_rest_is_refused(Form form)
+    public async Task Conditions_orders_and_groups_are_answered(Form form)
     {
         await using var node = await ReleasedNode.StartAsync();
         await using var shelf = new Shelf<Purchase>(hosts, form, node.Connection);
         var draw = new RandomPurchases(new(Effort.FirstSeed));
         await shelf.PutAsync(Enumerable.Range(0, 40).Select(_ => draw.Next()));
         await shelf.PutAsync(Enumerable.Range(0, 15).Select(_ => draw.NextEarlier()));
-        int[] totals = [0, 2];
-
-        await shelf.CheckAsync(p => p.Customer == "ada" && !p.IsPaid);
-        await shelf.CheckAsync(p => p.Tries >= 2 || totals.Contains(p.Total));
-        await shelf.CheckAsync(p => p.Placed > DateTimeOffset.UnixEpoch && p.Stage != Stage.Sent && p.Gift != null);
-        await shelf.CheckAsync(p => p.Tags.Contains("ada") || p.Tags.Any(tag => tag != "ad"));
-        if (form == Form.Reflected)
-        {
-            await shelf.CheckAsync(p => p.Gift!.Amount == 0, p => p.Gift?.Amount == 0);
-            await shelf.CheckAsync(p => p.Lines.Any(line => line.Amount < 1) || p.Lines.Any(line => line.Amount != 0));
-        }
-        else if (form == Form.Newtonsoft)
-            await RefusedAsync(() => shelf.CheckAsync(p => p.Gift != null && p.Gift.Amount == 0));
-        await RefusedAsync(() => shelf.CheckAsync(p => p.Lines.Count == 1));
-        await RefusedAsync(() => shelf.CheckGroupsAsync(p => p.Stage, p => p.Total));
-        await RefusedAsync(() => shelf.CheckOrderAsync(p => p.Tries, p => p.Total));
 
         foreach (var (condition, holds) in draw.Conditions(rounds: 6))
-        {
-            if (await Record.ExceptionAsync(() => shelf.CheckAsync(condition, holds)) is { } failure)
-                Assert.Contains(Refusal, failure.Message, StringComparison.Ordinal);
-        }
-
-        static async Task RefusedAsync(Func<Task> query) =>
-            Assert.Contains(Refusal, (await Assert.ThrowsAnyAsync<Exception>(query)).Message, StringComparison.Ordinal);
+            await shelf.CheckAsync(condition, holds);
+        await shelf.CheckGroupsAsync(p => p.Stage, p => p.Total);
+        await shelf.CheckOrderAsync(p => p.Tries, p => p.Total);
     }
 
     [LongFact]
-    public async Task The_indexes_of_a_released_program_are_declared_again_and_serve()
+    public async Task An_index_that_was_defined_without_defaults_is_declared_again_and_serves()
     {
         await using var node = await ReleasedNode.StartAsync();
         using var client = new GrainDbClient(node.Connection);
         var orders = client.Keyspace<Purchase>("default");
         foreach (var total in Enumerable.Range(1, 5))
             await orders.PutAsync($"o/{9 - total}", new() { Total = total }, cancellationToken: Token);
-        var released = Encoding.UTF8.GetBytes("""{"prefix":"o/","fields":[{"path":"$.total"}]}""");
-        await orders.BuildIndexAsync("totals", released, isTyped: false, Token);
+        var plain = Encoding.UTF8.GetBytes("""{"prefix":"o/","fields":[{"path":"$.total"}]}""");
+        await orders.BuildIndexAsync("totals", plain, Token);
 
         await orders.CreateIndexAsync("totals", "o/", [p => p.Total], Token);
         await orders.CreateIndexAsync("gifts", "o/", [p => p.Gift!.Amount], Token);

@@ -26,7 +26,6 @@ internal static class MergeRules
             || snapshot.FindActive(range.Keyspace) is not { Keyspace.Family: KeyspaceFamily.Strong } map
             || SystemNames.HasOwnData(range.Keyspace)
             || IsFixedStart(map.Keyspace, end)
-            || !snapshot.AllNodesKnow(NodeRow.FormatOf050)
         )
             return null;
         var taker = map.Find(end);

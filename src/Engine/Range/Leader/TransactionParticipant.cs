@@ -243,9 +243,8 @@ internal sealed class TransactionParticipant(
         if (leadership.CheckMemory(work.Writes) is { } noMemory)
             return PrepareResult.Failed(noMemory);
 
-        // Without writes, a coordinator of 0.4.0 only asks whether its key is known.
         var terms = room.TermsOf(work.Idempotency);
-        if (work.Writes.Length > 0 && room.CheckCapacity(terms) is { } full)
+        if (room.CheckCapacity(terms) is { } full)
             return PrepareResult.Failed(full);
         var existed = work.Writes.Length > 0 && proposals.FindNewest(work.Writes[0].Key, at).Exists;
         var transaction = PreparedTransaction.Of(work, request.Participants, at, existed, terms);

@@ -106,9 +106,6 @@ public sealed record CoordinatorContext
 
     internal Contention Contention { get; init; } = new();
 
-    /// <summary>Whether no node of 0.4.0 is left, which knows neither claims nor pointers to answers.</summary>
-    internal Func<bool> AreAllNodesNew { get; init; } = static () => false;
-
     /// <summary>The range whose leader queues the claims with this smallest key; null for none.</summary>
     internal Func<ConflictKey, RangeId?> QueueOf { get; init; } = static _ => null;
 

@@ -128,7 +128,7 @@ internal static class EvaluatedCommit
             return false;
         if (request.Idempotency is not { } stamp)
             return true;
-        if (!request.RepeatsExactly || context.MayWriteSystem || !context.AreAllNodesNew())
+        if (!request.RepeatsExactly || context.MayWriteSystem)
             return false;
         var pointer = AnswerPointer.To(anchor.Work);
         var (atUsual, atAnchor) = CoordinatorFaults.StampOnlyAtAnchor

@@ -101,7 +101,7 @@ internal sealed class OpenTransactions(
     /// <summary>Ends the sweeps, which would keep a stopped node in memory.</summary>
     public void Stop() => _isStopped = true;
 
-    public static Failure Taken =>
+    private static Failure Taken =>
         Failure.NotApplied(ErrorCode.TransactionConflict, "another transaction has drawn the same id; begin again");
 
     private static Failure Full =>

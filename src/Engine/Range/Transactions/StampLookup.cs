@@ -43,9 +43,7 @@ internal static class StampLookup
         {
             { Repeated: { } repeated } => await AnswerOfAsync(context, request, repeated, id, budget)
                 .WaitAsync(cancellationToken),
-
-            // A leader of 0.4.0 validates the key, but only after it has found no stamp.
-            { Failure: null or { Code: ErrorCode.TransactionConflict, Conflict: ConflictReason.Changed } } => result,
+            { Failure: null } => result,
             _ when result.Failure is { Retryable: true } => result,
             { Failure: { Outcome: Outcome.NotApplied } failure } => TransactResult.Failed(failure),
             _ => TransactResult.Failed(

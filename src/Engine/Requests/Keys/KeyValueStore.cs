@@ -272,23 +272,19 @@ internal sealed class KeyValueStore(
                 : (KeyRoute.CheckFamily(map) ?? failovers.CheckSnapshot(snapshot, map, query.AsOf)) is { } failure
                     ? new(ScanResult.Failed(failure))
                 : !query.AsOf.IsZero && query.AsOf <= map.Keyspace.RestoredTo
-                    ? ScanRestoredAsync(map, query, page => ReadAsync(snapshot, map, page))
+                    ? ScanRestoredAsync(map, query, page => ReadAsync(map, page))
                 : query.ResumeKey is not null && IsOfEarlierKeyspace(map.Keyspace, query.AsOf)
                     ? new(ScanResult.Failed(EarlierKeyspace(map.Keyspace)))
-                : ReadAsync(snapshot, map, query),
+                : ReadAsync(map, query),
             timeout,
             cancellationToken,
             snapshot => snapshot.FindActive(keyspace)?.Ranges ?? []
         );
 
-        ValueTask<ScanResult> ReadAsync(CatalogSnapshot view, KeyspaceMap map, ScanQuery page) =>
-            new ScanPlan(map, page, consistency, context, routing)
-            {
-                Values = values,
-                PageTime = pageTime,
-                SiftsHere =
-                    values is { IsAfter040: true } or { Order: not null } && !view.AllNodesKnow(NodeRow.FormatOf050),
-            }.RunAsync(cancellationToken);
+        ValueTask<ScanResult> ReadAsync(KeyspaceMap map, ScanQuery page) =>
+            new ScanPlan(map, page, consistency, context, routing) { Values = values, PageTime = pageTime }.RunAsync(
+                cancellationToken
+            );
     }
 
     /// <summary>

@@ -21,8 +21,6 @@ namespace GrainDb.Engine.Keys;
 /// </summary>
 internal sealed class ScanPlan
 {
-    private const int RowsSiftedAtOnce = 1_000;
-
     private readonly KeyspaceMap _map;
     private readonly ScanQuery _query;
     private readonly ReadConsistency _consistency;
@@ -52,9 +50,6 @@ internal sealed class ScanPlan
 
     /// <summary>When this time is over, the page ends after its present range, even if it is empty.</summary>
     public TimeBudget? PageTime { get; init; }
-
-    /// <summary>Whether this node evaluates <see cref="Values"/>, because a node of 0.4.0 would misread them.</summary>
-    public bool SiftsHere { get; init; }
 
     public async ValueTask<ScanResult> RunAsync(CancellationToken cancellationToken)
     {
@@ -166,7 +161,7 @@ internal sealed class ScanPlan
                 Reader = reader,
                 Values = Values is null ? null : Values with { MaxKeys = Values.MaxKeys - figures.Keys },
             };
-            var page = await (SiftsHere ? SiftAsync(range, scan, present) : _ranges.ScanAsync(range, scan, present));
+            var page = await _ranges.ScanAsync(range, scan, present);
             if (page.Failure is not null || !page.UncertainAt.IsZero)
                 return (page, true);
             if (mayReadEarlier && page.ReadTimestamp < at)
@@ -213,22 +208,6 @@ internal sealed class ScanPlan
                 },
                 true
             );
-    }
-
-    private async ValueTask<ScanResult> SiftAsync(RangeDescriptor range, RangeScan scan, Timestamp present)
-    {
-        var all = new ValueFilter(scan.Values!.Suffix, Where: null, CountOnly: false, scan.Values.MaxKeys);
-        var page = await _ranges.ScanAsync(
-            range,
-            scan with
-            {
-                Values = all,
-                KeysOnly = false,
-                Limit = RowsSiftedAtOnce,
-            },
-            present
-        );
-        return new RowSieve(scan.Values).Sift(page, scan, _map.Keyspace.Partitioning);
     }
 
     private bool IsSpent(QueryFigures figures) => figures.Keys >= Values?.MaxKeys || PageTime?.IsOver == true;

@@ -37,7 +37,7 @@ internal sealed class Coordinators(
             return TransactionBegun.Failed(invalid);
         if (!context.Clock.TryReceive(options.Seen))
             return TransactionBegun.Failed(SeenInFuture(options.Seen));
-        var (budget, areAllNew) = (new TimeBudget(time, timeout), context.AreAllNodesNew());
+        var budget = new TimeBudget(time, timeout);
         options = await PresentSnapshot.NameAsync(context, options, cancellationToken);
         var claim = options is { ReadOnly: false, Claim: [_, ..] keys }
             ? await Claim.TakeAsync(context, keys.Select(key => (key, false)), budget, cancellationToken)
@@ -49,14 +49,10 @@ internal sealed class Coordinators(
             return begun;
         }
 
-        if (
-            (areAllNew || fronts is null || await fronts.TryOpenAsync(begun.Id, budget))
-            && !cancellationToken.IsCancellationRequested
-        )
-            return begun with { TakesWrites = areAllNew };
+        if (!cancellationToken.IsCancellationRequested)
+            return begun with { TakesWrites = true };
         await open.AnswerAsync(new(begun.Id, CoordinatorVerb.Rollback), budget.Left);
-        cancellationToken.ThrowIfCancellationRequested();
-        return TransactionBegun.Failed(OpenTransactions.Taken);
+        throw new OperationCanceledException(cancellationToken);
     }
 
     /// <summary>Returns the id of a transaction that begins here and now, for an API key or for none.</summary>
@@ -128,21 +124,13 @@ internal sealed class Coordinators(
             ? AskNodeAsync(node, call, budget, cancellationToken)
         : Task.FromResult(call.NotFound());
 
-    /// <summary>
-    /// The id of a node of 0.4.0 names no node, and its commit brings no writes. And only its own region knows whether
-    /// a node is gone whose link is down.
-    /// </summary>
+    /// <summary>Only its own region knows whether a node is gone whose link is down.</summary>
     private bool NeedsFront(CoordinatorCall call) =>
         fronts is not null
         && call.Writes is []
         && !open.Contains(call.Transaction)
-        && (
-            !context.AreAllNodesNew()
-            || (
-                !regions.IsCoordinatorInRegion(call.Transaction)
-                && !(FindOtherNode(call.Transaction) is { } node && nodes.IsUp(node))
-            )
-        );
+        && !regions.IsCoordinatorInRegion(call.Transaction)
+        && !(FindOtherNode(call.Transaction) is { } node && nodes.IsUp(node));
 
     private string? FindOtherNode(TransactionId id)
     {

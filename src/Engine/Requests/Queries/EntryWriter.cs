@@ -22,10 +22,7 @@ internal sealed class EntryWriter(CatalogIndex index, IndexContext context)
 
     /// <summary>The stored row.</summary>
     public ProgressRow Row { get; private set; } =
-        new(context.Clock.Now(), Timestamp.Zero, Built: [])
-        {
-            NarrowFrom = context.MayWiden && !IndexFaults.BuildsNarrow ? null : [],
-        };
+        new(context.Clock.Now(), Timestamp.Zero, Built: []) { NarrowFrom = IndexFaults.BuildsNarrow ? [] : null };
 
     /// <summary>A timestamp at which <see cref="Row"/> was current.</summary>
     public Timestamp SeenAt { get; private set; }

@@ -8,7 +8,7 @@ namespace GrainDb.Engine.Queries;
 /// <param name="isOfValues">Whether only <c>eq</c> and <c>in</c> count. Each interval then starts with one key.</param>
 internal sealed class FieldBounds(Field stored, bool isOfValues)
 {
-    /// <summary>A node of 0.4.0 can get the cursor, so it must come to the same plan.</summary>
+    /// <summary>A cursor of 0.4.0 is a position in the plan of that release, so the plan must stay the same.</summary>
     private bool IsOf040 => stored.Path.Dialect == Dialect.Of040;
 
     /// <summary>Where the index has a missing value under another key than the query gives it.</summary>

@@ -28,9 +28,6 @@ internal sealed record IndexContext(
     /// <inheritdoc cref="NodeBounds.IndexBatch"/>
     public required int Batch { get; init; }
 
-    /// <summary>An indexer of 0.4.0 would not keep the entries of other dialects.</summary>
-    public bool MayWiden => Catalog.Current!.AllNodesKnow(NodeRow.FormatOf050);
-
     /// <summary>Asks the indexer, at the leader of the index's first range.</summary>
     public ValueTask<IndexProgress> AskAsync(
         CatalogIndex index,

@@ -31,13 +31,6 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
         {
             var view = await requests.RefreshAsync(cancellationToken);
             var map = QueryStore.RequireKeyspace(view, keyspace);
-            if (!view.AllNodesKnow(NodeRow.FormatOf050))
-                index = index with
-                {
-                    Fields = IndexLayout.Format(
-                        QueryParser.ReadFields(index.Fields).Select(each => each.WithOneDefault())
-                    ),
-                };
             stored = map.Indexes.FirstOrDefault(each => each.Definition.Name == index.Name);
             if (
                 stored is null
@@ -86,7 +79,7 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
                 progress = (stored ?? progress) with { Problem = failure.Detail };
             }
 
-            var isReady = progress.IsBuilt && (progress.IsWide || !context.MayWiden);
+            var isReady = progress.IsBuilt && progress.IsWide;
             return new(index.Definition, isReady, context.LagOf(progress), progress.Problem);
         }
     }
@@ -109,8 +102,6 @@ internal sealed class IndexDirectory(IndexContext context, MetaRequests requests
     private static MetaChange Add(CatalogSnapshot view, KeyspaceMap map, IndexDefinition index)
     {
         _ = new QueryParser().ReadIndex(index.Fields); // a new one cannot have the paths that only 0.4.0 took
-        if (QueryParser.IsAfter040(index) && !view.AllNodesKnow(NodeRow.FormatOf050))
-            throw Failed(ErrorCode.Unavailable, "these fields need release 0.5.0 on all nodes; upgrade them");
         if (map.Keyspace.IsSystem)
             throw Failed(ErrorCode.Forbidden, $"keyspace '{map.Keyspace.Name}' belongs to the system");
         if (map.Indexes.Count >= QueryLimits.MaxIndexes)

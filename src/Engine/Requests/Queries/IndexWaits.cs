@@ -11,10 +11,7 @@ namespace GrainDb.Engine.Queries;
 /// <summary>Waits until an index is as fresh as a query's consistency demands. Thread-safe.</summary>
 internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordination)
 {
-    /// <summary>Beside nodes of 0.4.0, a scan sends all values to this node, and that can last for days.</summary>
-    private const int MaxKeysBesideOldNodes = 1_000;
-
-    private readonly ConditionalWeakTable<CatalogIndex, StrongBox<int>> _exceeded = [];
+    private readonly ConditionalWeakTable<CatalogIndex, StrongBox<bool>> _isLarge = [];
     private readonly ConditionalWeakTable<CatalogIndex, SharedRounds<PresentRound>> _rounds = [];
 
     /// <summary>Returns the snapshots to read, or why the index cannot serve.</summary>
@@ -64,18 +61,16 @@ internal sealed class IndexWaits(IndexContext context, CoordinatorContext coordi
         CancellationToken cancellationToken
     )
     {
-        var (most, exceeded) = (
-            context.MayWiden ? QueryLimits.MaxExaminedKeys : MaxKeysBesideOldNodes,
-            _exceeded.GetValue(index, _ => new())
-        );
-        if (exceeded.Value >= most)
+        const int Most = QueryLimits.MaxExaminedKeys;
+        var isLarge = _isLarge.GetValue(index, _ => new());
+        if (isLarge.Value)
             return true;
-        var none = new ValueFilter(Suffix: [], """{"or":[]}"""u8.ToArray(), CountOnly: true, most + 1);
+        var none = new ValueFilter(Suffix: [], """{"or":[]}"""u8.ToArray(), CountOnly: true, Most + 1);
         var scan = IndexFeed.ScanOf(index, Timestamp.Zero, limit: 1, resumeKey: null);
         var page = await context.Keys.ScanAsync(index.Keyspace, scan, none, nearest, budget.Left, cancellationToken);
-        if (page.Figures.Keys > most)
-            exceeded.Value = most;
-        return exceeded.Value >= most;
+        if (page.Figures.Keys > Most)
+            isLarge.Value = true;
+        return isLarge.Value;
     }
 
     private IndexProgress Judge(CatalogIndex index, IndexProgress progress, Timestamp present)

@@ -152,11 +152,7 @@ internal sealed class Indexer(CatalogIndex index, IndexContext context)
 
         _version = writer.Version;
         Publish(row.At(writer.SeenAt) with { UnchangedSince = step.HasChanges ? row.Done : before.UnchangedSince });
-        if (
-            row is { NarrowFrom: not null, Doing.IsZero: true }
-            && context.MayWiden
-            && row.Done >= _widenFailedAt.Add(SaveEvery)
-        )
+        if (row is { NarrowFrom: not null, Doing.IsZero: true } && row.Done >= _widenFailedAt.Add(SaveEvery))
         {
             _widenFailedAt = row.Done;
             var pause = await BuildAsync(writer, row.Done, stopping);

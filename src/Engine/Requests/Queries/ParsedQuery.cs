@@ -31,18 +31,15 @@ internal sealed record ParsedQuery(QueryRequest Request, Condition Where, Orderi
     /// <summary>For a snapshot that is named, the nearest replica that has it will do.</summary>
     public ReadConsistency Nearest => new(ReadLevel.Eventual, default, default, Request.Consistency.LocalOnly);
 
-    /// <param name="request">The query.</param>
-    /// <param name="hasOldNodes">
-    /// If so, a query that 0.4.0 knows keeps its meaning, because any node can continue it.
-    /// </param>
+    /// <summary>A query that began in the dialect of 0.4.0 keeps that meaning on all its pages.</summary>
     /// <exception cref="GrainDbException">It is wrong.</exception>
-    public static ParsedQuery Of(QueryRequest request, bool hasOldNodes = false)
+    public static ParsedQuery Of(QueryRequest request)
     {
         if (request.OrderBy is not null && request.CountOnly)
             throw new GrainDbException(
                 Failure.NotApplied(ErrorCode.InvalidRequest, "$.orderBy cannot be combined with count, groupBy or sum.")
             );
-        var isOf040 = request.From?.IsOf040 ?? hasOldNodes;
+        var isOf040 = request.From is { IsOf040: true };
         return (isOf040 ? Read(Dialect.Of040) : null) ?? Read(Dialect.None)!;
 
         ParsedQuery? Read(Dialect dialect)

@@ -39,7 +39,7 @@ internal sealed class PresentRounds(CatalogIndex index, IndexContext context, Co
     /// </summary>
     private async Task<Timestamp?> TryExtendAsync()
     {
-        if (!_last.IsWide && context.MayWiden)
+        if (!_last.IsWide)
             return null; // only the indexer knows when that changes
         var wasQuiet = _last.Shows(_last.UnchangedSince.Next) && context.Time.GetElapsedTime(_askedAt) < ReuseFor;
         try

@@ -26,14 +26,10 @@ internal sealed class QueryPage(
     public async Task<QueryResult?> BeginAsync(KeyspaceMap map, IndexWaits waits)
     {
         var half = Share(2);
-        var plans = IndexPlan.AllFor(query, map.Indexes);
-
-        // A node of 0.4.0 can continue an order only by an index that has it.
-        if (!query.IsOf040 || plans is not [{ IsOrdered: true }, ..])
-            plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
-                plans,
-                map.Keyspace.Partitioning
-            );
+        var plans = await new PlanChoice(_request, context, Share(8), cancellationToken).RankAsync(
+            IndexPlan.AllFor(query, map.Indexes),
+            map.Keyspace.Partitioning
+        );
         foreach (var plan in plans.TakeWhile((_, place) => place == 0 || !half.IsOver))
         {
             var pair = await waits.WaitAsync(plan.Index, _request.Consistency, half, cancellationToken);
@@ -47,7 +43,7 @@ internal sealed class QueryPage(
                     || !await waits.MustServeNarrowAsync(plan.Index, query.Nearest, half, cancellationToken)
                 )
             )
-                Refusal ??= plan.Index.NotReady("it gets further entries when all nodes have release 0.5.0");
+                Refusal ??= plan.Index.NotReady("it is from release 0.4.0, and still gets further entries");
             else if (await TryIndexAsync(plan, pair) is { } page)
                 return page;
         }

@@ -55,7 +55,7 @@ internal sealed class QueryStore(IndexContext context, MetaRequests requests, In
             context.Catalog.Current is { } known && Knows(known, request)
                 ? known
                 : await RefreshAsync(budget, cancellationToken);
-        var query = ParsedQuery.Of(request, hasOldNodes: !view.AllNodesKnow(NodeRow.FormatOf050));
+        var query = ParsedQuery.Of(request);
         var (map, page) = (
             RequireKeyspace(view, request.Keyspace),
             new QueryPage(query, context, budget, cancellationToken)

@@ -32,10 +32,6 @@ internal sealed class Field(FieldPath path, Reading reading, byte[] fallback, by
 
     public Field In(Dialect dialect, Reading other) => new(path.In(dialect), other, fallback, fallbacks);
 
-    /// <summary>As release 0.4.0 knows it: with one default for all steps.</summary>
-    public Field WithOneDefault() =>
-        new(path.With(unset: []), reading, fallbacks is [.., var last] ? last : fallback, fallbacks: null);
-
     /// <summary>Whether both read the same of every document that has the value.</summary>
     public bool ReadsLike(Field other) => reading == other.Reading && path.IsSameAs(other.Path);
 

@@ -1,9 +1,7 @@
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Interfaces.Keys;
-using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
-using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Values;
 
 namespace GrainDb.Engine.Filters;
@@ -49,27 +47,6 @@ internal sealed class RowSieve
             return false;
         var (contentType, value) = StoredValue.Read(row.Version.Value);
         return Takes(userKey, contentType, value.Span);
-    }
-
-    /// <summary>Makes the answer to a scan from all JSON rows of a range that could not evaluate its filter.</summary>
-    public ScanResult Sift(ScanResult page, RangeScan scan, KeyspacePartitioning partitioning)
-    {
-        var (items, resume) = (new List<ScanItem>(), page.ResumeKey);
-        foreach (var item in page.Items)
-        {
-            var isFull = items.Count >= scan.Limit;
-            if (!isFull && Takes(RoutingKey.ToUserKey(partitioning, item.Key.Span), item.ContentType, item.Value.Span))
-                items.Add(scan.KeysOnly ? WithoutValue(item) : item);
-            if (isFull || HasRefused)
-            {
-                resume = item.Key.ToArray();
-                break;
-            }
-        }
-
-        (_keys, _passedOver) = (page.Figures.Keys, page.Figures.Examined - page.Figures.Matched);
-        _examined += _passedOver;
-        return page with { Items = items, ResumeKey = resume, Figures = Figures, Digest = ToDigest() };
     }
 
     public static ScanItem WithoutValue(ScanItem row) =>

@@ -40,8 +40,6 @@ internal sealed class BackupSteps(
             )
             .Select(row => row.Keyspace.Name);
 
-    private bool AllKnow050 => snapshot.AllNodesKnow(NodeRow.FormatOf050);
-
     /// <summary>A node of 0.4.0 would restore such a definition, and then fail on it.</summary>
     private bool HasIndexAfter040 =>
         Keyspaces.SelectMany(name => snapshot.FindKeyspace(name)!.Keyspace.Indexes ?? []).Any(QueryParser.IsAfter040);
@@ -121,8 +119,7 @@ internal sealed class BackupSteps(
         {
             var own = BackupSchedule.LinkOf(run.Job);
             using var upload = store.BeginUpload(own, expectedBytes);
-            upload.Writer.Needs050 =
-                AllKnow050 && (previous is not null || snapshot.AwaitingBackup.Any() || HasIndexAfter040);
+            upload.Writer.Needs050 = previous is not null || snapshot.AwaitingBackup.Any() || HasIndexAfter040;
             var parts = new List<BackupPart>();
             foreach (var name in Keyspaces)
                 parts.Add(await SaveOrExplainAsync(run, upload.Writer, name));
@@ -193,7 +190,7 @@ internal sealed class BackupSteps(
     private async Task<BackupPart> SaveKeysAsync(JobRun run, BackupWriter writer, KeyspaceMap map, BackupPart? earlier)
     {
         var hasHistory = request.History && RestorePlan.NeedsHistory(map.Keyspace);
-        var tellsChanges = hasHistory || (SystemKeyspaces.HasSagas(map.Keyspace.Name) && AllKnow050);
+        var tellsChanges = hasHistory || SystemKeyspaces.HasSagas(map.Keyspace.Name);
         if (earlier is not null && !tellsChanges)
             return PartOf(map, !await SaveIfChangedAsync(run, writer, map, earlier), at, writer.EndPart());
         if (earlier is not null && await TrySaveChangesAsync(run, writer, map))

@@ -1,6 +1,5 @@
 using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
-using GrainDb.Engine.Filters;
 using GrainDb.Engine.Planning;
 using GrainDb.Interfaces.Backups;
 using GrainDb.Interfaces.Errors;
@@ -227,14 +226,6 @@ internal sealed record RestorePlan(
             { } invalid
         )
             throw new GrainDbException(invalid);
-        if (
-            !snapshot.AllNodesKnow(NodeRow.FormatOf050)
-            && saved.Indexes?.FirstOrDefault(QueryParser.IsAfter040) is { } index
-        )
-            throw BackupFailures.Invalid(
-                $"index '{index.Name}' of keyspace '{saved.Name}' has fields that need release 0.5.0 on all nodes; "
-                    + "upgrade them first"
-            );
 
         var region = RegionRules.RegionForNew(snapshot, target.Name, ownRegion);
         if (target.Regions is { } regions)

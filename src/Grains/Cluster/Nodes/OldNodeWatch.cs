@@ -26,9 +26,6 @@ internal sealed partial class OldNodeWatch(
     ILogger<OldNodeWatch> logger
 ) : BackgroundLoop(time, logger)
 {
-    /// <summary>Nodes up to 0.3.0 tell no format.</summary>
-    private const int BeforeFormats = 0;
-
     /// <summary>How long a round, or the start, waits for the other nodes. A later answer counts too.</summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(5);
 
@@ -56,8 +53,8 @@ internal sealed partial class OldNodeWatch(
             {
                 if (await FindTooOldAsync(budget.Left, cancellationToken) is [var old, ..])
                     throw new NodeStartException(
-                        $"node {node.Name}: node {old.Key} runs release 0.3.0 or earlier, which does not work with "
-                            + "this one. Upgrade all nodes to 0.4.0 first, or stop all nodes and then start them "
+                        $"node {node.Name}: node {old.Key} runs release {ReleaseOf(old.Value)}, which does not work "
+                            + "with this one. Upgrade all nodes to 0.5.0 first, or stop all nodes and then start them "
                             + "with this release"
                     );
             } while (!HaveAllAnswered && await budget.TryPauseAsync(PauseAtStart, cancellationToken));
@@ -77,7 +74,7 @@ internal sealed partial class OldNodeWatch(
         foreach (var (name, silo) in await FindTooOldAsync(AnswerTimeout, stopping))
         {
             if (live.TryExclude(silo))
-                LogTooOld(Logger, name, _formats[silo] == BeforeFormats ? "0.3.0 or earlier" : "0.4.0");
+                LogTooOld(Logger, name, ReleaseOf(silo));
         }
 
         foreach (var gone in _formats.Keys.Except(live.Silos.Values))
@@ -102,6 +99,15 @@ internal sealed partial class OldNodeWatch(
             _formats.TryGetValue(other.Value, out var format) && ClusterFormat.IsTooOld(format, catalog.Current)
         );
     }
+
+    /// <summary>Of a node that is too old. Nodes up to 0.3.0 tell no format.</summary>
+    private string ReleaseOf(SiloAddress silo) =>
+        _formats[silo] switch
+        {
+            NodeRow.FormatOf050 => "0.5.0",
+            NodeRow.FormatOf040 => "0.4.0",
+            _ => "0.3.0 or earlier",
+        };
 
     private async Task AskAsync(string name, SiloAddress silo)
     {

@@ -1,4 +1,3 @@
-using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Tests.Transactions.Nodes;
 using GrainDb.Engine.Transactions;
 using GrainDb.Interfaces.Errors;
@@ -149,14 +148,6 @@ public sealed class StampLookupTests : IDisposable
 
         Assert.Null(result.Failure);
         Assert.Equal([0], result.FailedChecks);
-    }
-
-    [Fact]
-    public void A_conflict_at_a_leader_of_the_last_release_means_that_it_has_no_stamp()
-    {
-        _node.Reach.RefusalOfCommit = (_, _) => TransactionConflicts.Refuse(ConflictReason.Changed, "busy", []);
-
-        Assert.Equal([0], Run(Sale).FailedChecks);
     }
 
     [Fact]

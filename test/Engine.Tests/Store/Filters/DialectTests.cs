@@ -13,12 +13,13 @@ public sealed class DialectTests
     [Theory]
     [InlineData("{'path':'$.a','as':'time','eq':'2030-01-31T00:00:00Z'}", "{'a':'2030-01-31'}")]
     [InlineData("{'path':'$.a[*]','eq':1}", "{'a':{'$values':[1]}}")]
-    public void A_query_of_the_last_release_keeps_its_meaning_beside_its_nodes(string where, string value)
+    public void A_query_that_began_in_the_old_dialect_keeps_its_meaning_on_later_pages(string where, string value)
     {
         var request = new QueryRequest("k") { Where = Bytes(where) };
+        var cursor = new QueryPosition(new(1), ResumeKey: [], Guid.Empty, EntriesAt: default) { IsOf040 = true };
 
         Assert.True(ParsedQuery.Of(request).Where.Holds(Bytes(value)));
-        Assert.False(ParsedQuery.Of(request, hasOldNodes: true).Where.Holds(Bytes(value)));
+        Assert.False(ParsedQuery.Of(request with { From = cursor }).Where.Holds(Bytes(value)));
     }
 
     [Theory]

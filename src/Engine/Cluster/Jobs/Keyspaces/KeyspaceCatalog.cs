@@ -322,7 +322,7 @@ internal sealed class KeyspaceCatalog(
     }
 
     private MetaChange Hide(CatalogSnapshot snapshot, KeyspaceDescriptor keyspace) =>
-        snapshot.HasBackupSchedule && snapshot.AllNodesKnow(NodeRow.FormatOf050)
+        snapshot.HasBackupSchedule
             ? MetaChange.Put(keyspace, KeyspaceState.Deleting, deletedAt: clock.Now())
             : MetaChange.Put(keyspace, KeyspaceState.Deleting);
 

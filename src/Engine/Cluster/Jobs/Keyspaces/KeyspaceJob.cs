@@ -97,7 +97,7 @@ internal sealed partial class KeyspaceJob(
                     "the nodes finish that when every range has a majority",
                     cancellationToken
                 );
-                if (await TryCloseAsync(snapshot, map, cancellationToken) is { } lastCommit)
+                if (await TryCloseAsync(map, cancellationToken) is { } lastCommit)
                     await WriteAsync(RowsOfClosed(snapshot, map.Keyspace, lastCommit));
                 return false;
             case KeyspaceState.Closed:
@@ -199,11 +199,7 @@ internal sealed partial class KeyspaceJob(
     /// Returns the last commit that the ranges remember, or zero. Returns null if another node has closed them
     /// meanwhile. They then get no leader, and this node would wait for one in vain.
     /// </summary>
-    private async Task<Timestamp?> TryCloseAsync(
-        CatalogSnapshot based,
-        KeyspaceMap map,
-        CancellationToken cancellationToken
-    )
+    private async Task<Timestamp?> TryCloseAsync(KeyspaceMap map, CancellationToken cancellationToken)
     {
         var lastCommit = Timestamp.Zero;
         using var needed = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -236,8 +232,8 @@ internal sealed partial class KeyspaceJob(
         return lastCommit;
 
         async Task<RangeDecision> CloseAsync(RangeId range) =>
-            await closer.CloseAsync(range, CloseTimeout, token) is { } failure ? RangeDecision.Failed(failure)
-            : based.AllNodesKnow(NodeRow.FormatOf050) ? await closer.FindLastCommitAsync(range, CloseTimeout, token)
-            : new();
+            await closer.CloseAsync(range, CloseTimeout, token) is { } failure
+                ? RangeDecision.Failed(failure)
+                : await closer.FindLastCommitAsync(range, CloseTimeout, token);
     }
 }
