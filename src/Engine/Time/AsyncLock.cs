@@ -11,6 +11,9 @@ internal sealed class AsyncLock
     /// <summary>Ends when all who have entered so far have left.</summary>
     public Task AllLeft => Volatile.Read(ref _last);
 
+    /// <summary>Whether anybody has the lock or waits for it. An assertion cannot ask more: it has no owner.</summary>
+    public bool IsTaken => !AllLeft.IsCompleted;
+
     /// <summary>Waits for the lock, which is held until the result is disposed.</summary>
     public async Task<IDisposable> EnterAsync()
     {

@@ -60,6 +60,7 @@ internal sealed class SimulatedProcess(World world, string name, Random random) 
     /// </summary>
     public void Run(Action action)
     {
+        using var assertions = AssertionListener.ReportTo(world);
         var before = Current;
         SetSynchronizationContext(this);
         try

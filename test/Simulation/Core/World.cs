@@ -68,6 +68,7 @@ internal sealed class World
     /// <returns>False when the time was up, or nothing was left to do, first.</returns>
     public bool RunUntil(Func<bool> condition, TimeSpan atMost)
     {
+        using var assertions = AssertionListener.ReportTo(this);
         var end = Now + atMost.Ticks;
         while (Failures.Count == 0 && !condition())
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
@@ -125,7 +126,8 @@ public sealed class HintStore : IDisposable
         {
             var store = new HintStore(options, clock, schedule, log);
             store.Recover();
-            store.CountMemory();
+            lock (store._gate)
+                store.CountMemory();
             return store;
         }
         catch (Exception exception)
@@ -271,8 +273,12 @@ public sealed class HintStore : IDisposable
         _log.Dispose();
     }
 
-    /// <summary>Tells the guard the present size. The caller holds the gate, or has exclusive access.</summary>
-    private void CountMemory() => _account.Set(_state.Bytes + (_state.Count * OverheadPerHint));
+    /// <summary>Tells the guard the present size.</summary>
+    private void CountMemory()
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        _account.Set(_state.Bytes + (_state.Count * OverheadPerHint));
+    }
 
     private Task<bool> RunAsync(Action<HintBatch> change) =>
         _commits.RunAsync<bool>(

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -319,9 +320,10 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         _log.Dispose();
     }
 
-    /// <summary>Tells the guard the present size. The caller holds the gate, or has exclusive access.</summary>
+    /// <summary>Tells the guard the present size.</summary>
     private void CountMemory()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         _account.Set(_store.AllocatedBytes + _conflicts.Bytes + _requests.Figures.Bytes);
         Options.Runs?.Cache.Trim();
         if (HasRuns)
@@ -409,9 +411,9 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>The caller holds the gate.</summary>
     private void ThrowIfTorn()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
 #pragma warning disable MA0012 // callers must treat it like the failed allocation that tore the store
         if (_isTorn)
             throw OutOfMemory.NewException();

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Hashing;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -62,6 +63,7 @@ internal sealed partial class EventualStore(Lock gate)
     /// <summary>Replaces the state of a key; null removes it.</summary>
     public void Set(ReadOnlyMemory<byte> key, KeySummary? before, StoredKey? stored)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         Table.Set(key, stored ?? (Stack is null ? null : StoredKey.Forgotten));
         if (before is { } old)
             Count(key, old, -1);
@@ -72,6 +74,7 @@ internal sealed partial class EventualStore(Lock gate)
     /// <summary>Sets the table aside for <see cref="FlushFrozen"/>, unless another one still waits for that.</summary>
     public void Freeze(RunDirectory directory)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         Stack ??= LayerStack.Begin(directory);
         if (_frozen is null && Table.AllocatedBytes > 0)
             (_frozen, Table) = (Table, new());
@@ -80,6 +83,7 @@ internal sealed partial class EventualStore(Lock gate)
     /// <summary>Writes the counts and the tree, which only a walk over all runs could give otherwise.</summary>
     public void WriteTotals(PayloadWriter to)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         foreach (var count in (long[])[Keys, Bytes, Conflicted, Mortal])
             to.Int64(count);
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
@@ -88,6 +92,7 @@ internal sealed partial class EventualStore(Lock gate)
 
     public void LoadTotals(PayloadReader from)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         (Keys, Bytes, Conflicted, Mortal) = (from.Int64(), from.Int64(), from.Int64(), from.Int64());
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
             Tree.Toggle(leaf, from.Varint());
@@ -124,6 +129,7 @@ internal sealed partial class EventualStore(Lock gate)
 
     private void TakeTotals(EventualStore from)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         const int Level = MerkleTree.Levels - 1;
         (Keys, Bytes, Conflicted, Mortal) = (from.Keys, from.Bytes, from.Conflicted, from.Mortal);
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
@@ -135,6 +141,7 @@ internal sealed partial class EventualStore(Lock gate)
     /// </summary>
     private void Thaw(StateTable frozen)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         for (var leaf = 0; leaf < MerkleTree.Leaves; leaf++)
         {
             foreach (var (key, stored) in Table.Leaf(leaf, after: null))

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Time;
@@ -119,7 +120,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
 
     public bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry) =>
         FindSlot(range) is { } slot
-            ? slot is { Life.IsRetired: false, Lock.AllLeft.IsCompleted: true }
+            ? slot is { Life.IsRetired: false, Lock.IsTaken: false }
                 && (
                     slot.Life.AwaitsDisk
                     || (entry.HasParkedTail && slot.Life.State == LifeState.Idle)
@@ -180,9 +181,10 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
 
     protected abstract void TellCheckpointFailed(RangeId range, string reason);
 
-    /// <summary>Makes the replica usable, where that can be done now. Requires the slot's lock.</summary>
+    /// <summary>Makes the replica usable, where that can be done now.</summary>
     protected async Task UseAsync(TSlot slot, bool byLeader)
     {
+        Debug.Assert(slot.Lock.IsTaken);
         if (slot.Logged is { IsOutOfMemory: true })
             slot.Life.RanOutOfMemory(); // whoever met it may have had no memory to say so
         slot.NoticeFailure();
@@ -205,9 +207,9 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
         );
     }
 
-    /// <summary>Requires the slot's lock.</summary>
     protected async Task CloseAsync(TSlot slot, bool checkpoint, CancellationToken cancellationToken)
     {
+        Debug.Assert(slot.Lock.IsTaken);
         await EndLeadershipAsync(slot);
         if (slot.Logged is not { } replica)
             return;

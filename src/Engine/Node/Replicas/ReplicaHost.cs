@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Life;
@@ -197,6 +198,7 @@ internal sealed class ReplicaHost(
 
     protected override void OpenFiles(ReplicaSlot slot)
     {
+        Debug.Assert(slot.Lock.IsTaken);
         var replica = Opener.OpenReplica(slot.Range);
         replica.SplitApplied = () => _splits.Writer.TryWrite(slot.Range);
         if (slot.Leases is not { } known || known.Replica != replica.Options.Incarnation)
@@ -299,6 +301,7 @@ internal sealed class ReplicaHost(
 
     private async Task EndLeadershipAsync(ReplicaSlot slot, string transferee)
     {
+        Debug.Assert(slot.Lock.IsTaken);
         if (slot.Leader is not { } leader)
             return;
         local.Remove(leader);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
@@ -66,9 +67,10 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         : Acceptor is { ExpectsLeader: false } follower ? follower.SilentFor
         : TimeSpan.Zero;
 
-    /// <summary>Notes whom a leader that ends leaves behind. Requires the slot's lock.</summary>
+    /// <summary>Notes whom a leader that ends leaves behind.</summary>
     public void NoteEnd(RangeLeader leader)
     {
+        Debug.Assert(Lock.IsTaken);
         if (leader.Epoch == Epoch.Zero)
             return;
         ReplicaDescriptor[] lacking =

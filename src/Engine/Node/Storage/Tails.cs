@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Ranges;
@@ -100,9 +101,10 @@ internal sealed class Tails(
         files.SyncDirectory(node);
     }
 
-    /// <summary>Deletes a tail that no replica needs. Requires the manifest's lock.</summary>
+    /// <summary>Deletes a tail that no replica needs.</summary>
     public void Delete(RangeId range)
     {
+        Debug.Assert(manifestLock.IsHeldByCurrentThread);
         string[] paths = [PathOf(range), PathOf(range) + WalFileNames.TemporarySuffix];
         foreach (var path in paths.Where(files.FileExists))
         {

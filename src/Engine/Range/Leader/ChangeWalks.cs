@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -67,14 +68,13 @@ internal sealed class ChangeWalks(Leadership leadership)
             ? ReadAsync(after, view => view.FindPrevious(changes))
             : default;
 
-    /// <summary>Requires the gate.</summary>
     public void Tick()
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_kept.Count > 0 && leadership.Options.Time.GetElapsedTime(_usedAt) > KeepFor)
             _kept.Clear();
     }
 
-    /// <summary>Requires the gate.</summary>
     public Failure? CheckReadable(Timestamp after, ChangeInterval interval) =>
         CheckReadable(after)
         ?? (
@@ -83,8 +83,12 @@ internal sealed class ChangeWalks(Leadership leadership)
                 : null
         );
 
-    private Failure? CheckReadable(Timestamp after) =>
-        leadership.Refusal ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after, _replica.Store.GcThreshold));
+    private Failure? CheckReadable(Timestamp after)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return leadership.Refusal
+            ?? (_replica.Store.CanReadAt(after) ? null : Compacted(after, _replica.Store.GcThreshold));
+    }
 
     private async ValueTask<Failure?> WalkAsync(
         ChangeInterval interval,

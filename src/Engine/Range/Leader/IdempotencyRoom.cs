@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -30,9 +31,12 @@ internal sealed class IdempotencyRoom(Leadership leadership, ProposalQueue propo
     /// <summary>Returns the terms to log with a stamp; null without a stamp.</summary>
     public StampTerms? TermsOf(IdempotencyStamp? stamp) => stamp is null ? null : _bounds.TermsOf(stamp);
 
-    /// <summary>Returns the refusal of a new key; null if it may be logged. Requires the gate.</summary>
-    public Failure? CheckCapacity(StampTerms? terms) =>
-        terms is { } wanted ? _replica.Transactions.Idempotency.CheckCapacity(wanted) : null;
+    /// <summary>Returns the refusal of a new key; null if it may be logged.</summary>
+    public Failure? CheckCapacity(StampTerms? terms)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return terms is { } wanted ? _replica.Transactions.Idempotency.CheckCapacity(wanted) : null;
+    }
 
     /// <summary>
     /// Logs a resolve record without decisions if records are overdue. Replicas forget only when they apply a

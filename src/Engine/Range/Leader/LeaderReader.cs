@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -35,7 +36,14 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     );
 
     /// <summary>The oldest snapshot that a running transaction may still use; null if there is none.</summary>
-    public Timestamp? OldestSnapshot => _protection.Oldest;
+    public Timestamp? OldestSnapshot
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _protection.Oldest;
+        }
+    }
 
     /// <summary>Reads a key if that is possible without waiting.</summary>
     /// <returns>Null if the read would have to wait, even for the gate, or would fail. It then has no effect.</returns>
@@ -358,6 +366,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
         ReadOnlyMemory<byte> key = default
     )
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         at = asOf;
         ready = Task.CompletedTask;
         if (leadership.CheckKeys() is { } refusal)
@@ -418,6 +427,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// <returns>Null if <paramref name="missing"/> must be fetched first.</returns>
     private ReadResult? TryGet(RangeRead request, Timestamp at, FetchedAnswers? fetched, out LayerQuery? missing)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         using var scope = _replica.Store.Using(fetched);
         var result = request.Reader is { } reader
             ? TryGetFor(reader, request.Key, at, out missing)
@@ -464,6 +474,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     /// </summary>
     private (Timestamp Limit, Timestamp Highest)? NoteReader(TransactionReader? reader, Timestamp at)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (reader is null)
             return null;
         _protection.Note(at);
@@ -541,16 +552,21 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
     private PreparedTransaction? FindWriter(RangeRead request, Timestamp at) =>
         FindIntent(request.Key, request.AsOf.IsZero ? Timestamp.Max : IntentsUpTo(at, request.Reader));
 
-    private PreparedTransaction? FindIntent(ReadOnlyMemory<byte> key, Timestamp upTo) =>
-        _replica.Transactions.Prepared.Count > 0
-        && _replica.Transactions.Prepared.WriterOf(key) is { } writer
-        && writer.Prepared <= upTo
-        && !TransactionFaults.ReadPastIntent
+    private PreparedTransaction? FindIntent(ReadOnlyMemory<byte> key, Timestamp upTo)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return
+            _replica.Transactions.Prepared.Count > 0
+            && _replica.Transactions.Prepared.WriterOf(key) is { } writer
+            && writer.Prepared <= upTo
+            && !TransactionFaults.ReadPastIntent
             ? writer
             : null;
+    }
 
     private PreparedTransaction? FindIntent(byte[] start, byte[]? end, Timestamp upTo)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_replica.Transactions.Prepared.Count == 0 || TransactionFaults.ReadPastIntent)
             return null;
         foreach (
@@ -614,6 +630,7 @@ internal sealed class LeaderReader(Leadership leadership, ProposalQueue proposal
 
     private Failure? FindChanged(RangeRefresh request)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         _protection.Note(request.After);
         var changed = new List<ReadOnlyMemory<byte>>();
         foreach (var key in request.Keys)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Filters;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
@@ -51,10 +52,16 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     public bool IsSystem { get; } =
         options.Descriptor.Id == RangeId.Meta || SystemNames.HasOwnData(options.Descriptor.Keyspace);
 
-    /// <summary>Guarded by the gate.</summary>
-    public RequestRate Requests { get; } = new(options.Time);
+    public RequestRate Requests
+    {
+        get
+        {
+            Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+            return field;
+        }
+    } = new(options.Time);
 
-    /// <summary>Why the leader refuses requests; null while it serves. Guarded by the gate.</summary>
+    /// <summary>Why the leader refuses requests; null while it serves. Written with the gate.</summary>
     public Failure? Refusal
     {
         get => Replica.IsOutOfMemory ? OutOfMemory.Refusal(Range, options.Node) : field;
@@ -71,15 +78,18 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
     /// <summary>
     /// Why the voters must not change now; null if they may. The new range can only be filled from the replicas that
-    /// applied the split, so these must stay until it is led. Requires the gate.
+    /// applied the split, so these must stay until it is led.
     /// </summary>
-    public Failure? CheckVoterChange() =>
-        (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
+    public Failure? CheckVoterChange()
+    {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+        return (HasSplit || Replica.UnfinishedSplit is not null) && !SplittingFaults.ChangeVotersMeanwhile
             ? RangeFailures.TryAgain(
                 ErrorCode.Unavailable,
                 $"range {Range} was split, and the new range has no leader yet"
             )
             : null;
+    }
 
     /// <summary>Whether the leader has not served yet. Written with the gate.</summary>
     public bool IsStarting { get; private set; } = true;
@@ -110,15 +120,20 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
     /// <summary>Why writes are refused for lack of room, here or on too many other voters; otherwise null.</summary>
     public string? NoRoomReason => FullReason ?? Log?.Room.FullQuorumReason;
 
-    /// <summary>
-    /// Begins the epoch after the election is won. From now on records can be proposed. Requires the gate.
-    /// </summary>
-    public void Open(ReplicatedLog log, Timestamp now) => (Log, Began) = (log, now);
+    /// <summary>Begins the epoch after the election is won. From now on records can be proposed.</summary>
+    public void Open(ReplicatedLog log, Timestamp now)
+    {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+        Debug.Assert(Log is null, "a leader has one epoch");
+        (Log, Began) = (log, now);
+    }
 
-    /// <summary>Begins to serve after the first record is committed. Requires the gate.</summary>
+    /// <summary>Begins to serve after the first record is committed.</summary>
     /// <returns>Null if it serves. Otherwise it was stopped meanwhile.</returns>
     public Failure? Serve()
     {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+        Debug.Assert(IsStarting && Log is not null, "a leader begins to serve once, after its election");
         if (!IsStopped)
             Refusal =
                 Replica.Seal is not null && !MergingFaults.ServeAfterSeal ? RangeFailures.Sealed(Range)
@@ -128,8 +143,12 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
         return Refusal;
     }
 
-    /// <summary>Ends the leadership for new requests. Requires the gate.</summary>
-    public void Stop(Failure reason) => (IsStopped, Refusal) = (true, reason);
+    /// <summary>Ends the leadership for new requests.</summary>
+    public void Stop(Failure reason)
+    {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+        (IsStopped, Refusal) = (true, reason);
+    }
 
     /// <summary>
     /// Returns why a request with this generation is refused; null if it is served. Requires the gate.
@@ -139,25 +158,30 @@ internal sealed class Leadership(ReplicaAcceptor acceptor, RangeLeaderOptions op
 
     /// <summary>
     /// Returns why no request for keys is served; null if they are. An earlier leader may have erased keys that were
-    /// given up, and they must not come back. Requires the gate.
+    /// given up, and they must not come back.
     /// </summary>
-    public Failure? CheckKeys() =>
-        Refusal
-        ?? (
-            Replica.IsGivingUp && Replica.MendingBasis.GivenUp[0].At < Began
-                ? RangeFailures.TryAgain(
-                    ErrorCode.Unavailable,
-                    $"range {Range} is erasing keys that were given up; if that lasts, see the log of {options.Node}"
-                )
-                : null
-        );
+    public Failure? CheckKeys()
+    {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
+        return Refusal
+            ?? (
+                Replica.IsGivingUp && Replica.MendingBasis.GivenUp[0].At < Began
+                    ? RangeFailures.TryAgain(
+                        ErrorCode.Unavailable,
+                        $"range {Range} is erasing keys that were given up; "
+                            + $"if that lasts, see the log of {options.Node}"
+                    )
+                    : null
+            );
+    }
 
     /// <summary>
     /// Returns the refusal of a record if this node's memory has reached a level, or the voters below it are no quorum;
-    /// otherwise null. Ask only after looking for earlier attempts, or "not applied" may be untrue. Requires the gate.
+    /// otherwise null. Ask only after looking for earlier attempts, or "not applied" may be untrue.
     /// </summary>
     public Failure? CheckMemory(MemoryLevel refusedFrom)
     {
+        Debug.Assert(Replica.Gate.IsHeldByCurrentThread);
         if (IsSystem)
             return null;
         var memory = Replica.Options.Memory;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -23,6 +24,7 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
 
     public ValueTask<WriteResult> Evaluate(RangeWrite request)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var commit = _replica.Clock.Now();
         if (!request.Id.IsNone && FindOtherAttempt(request, commit) is { } known)
             return known;

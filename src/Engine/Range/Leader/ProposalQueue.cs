@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
@@ -76,16 +77,33 @@ internal sealed class ProposalQueue(Leadership leadership)
     public bool WaitsForThreshold { get; set; }
 
     /// <summary>Whether any record is pending.</summary>
-    public bool HasRecords => _records > 0;
+    public bool HasRecords
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _records > 0;
+        }
+    }
 
     /// <summary>The timestamp of the oldest pending record; null if there is none. All others are above it.</summary>
-    public Timestamp? OldestRecord => _records > 0 ? _pending.Peek().Timestamp : null;
+    public Timestamp? OldestRecord
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _records > 0 ? _pending.Peek().Timestamp : null;
+        }
+    }
 
     /// <summary>Whether a pending record may give a key a new intent, or a version that is not final.</summary>
-    public bool MayChange(ReadOnlyMemory<byte> key) =>
-        _opaque > 0
-        || (Ahead.Prepared.WriterOf(key) is not null && !TransactionFaults.ReadPastPrepare)
-        || (Overlay.TryGet(key, out var entry) && !entry.IsDecided);
+    public bool MayChange(ReadOnlyMemory<byte> key)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _opaque > 0
+            || (Ahead.Prepared.WriterOf(key) is not null && !TransactionFaults.ReadPastPrepare)
+            || (Overlay.TryGet(key, out var entry) && !entry.IsDecided);
+    }
 
     /// <summary>
     /// Frees the keys of an applied prepare whose decision has just been proposed. Whatever builds on that follows it
@@ -95,13 +113,18 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="commit">Zero for an abort. The clock must be above it.</param>
     public void Free(PreparedTransaction transaction, Timestamp commit)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         foreach (var write in commit.IsZero || TransactionFaults.FreeWithoutOverlay ? [] : transaction.Writes)
             Overlay.Decide(write, commit);
         _freed[transaction.Id] = transaction;
     }
 
     /// <summary>Whether the intents and locks of a transaction no longer stand in the way of writes.</summary>
-    public bool IsFreed(TransactionId transaction) => _freed.ContainsKey(transaction);
+    public bool IsFreed(TransactionId transaction)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _freed.ContainsKey(transaction);
+    }
 
     /// <summary>Adds a record to the next batch.</summary>
     /// <param name="type">The type (<see cref="RangeRecordType"/>).</param>
@@ -128,6 +151,7 @@ internal sealed class ProposalQueue(Leadership leadership)
         LoggedWrite logged = default
     )
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (
             type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
             && (
@@ -143,6 +167,7 @@ internal sealed class ProposalQueue(Leadership leadership)
                 _payload = new();
             if (!isTaken)
                 return null;
+            Debug.Assert(timestamp > _lastTimestamp, "timestamps grow with the LSN");
             var proposal = new Proposal(lsn, timestamp, writes, result)
             {
                 HasRecord = true,
@@ -177,6 +202,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <summary>Returns an empty buffer for the next payload. It is reused for the following one.</summary>
     public ArrayBufferWriter<byte> NewPayload()
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         _payload.ResetWrittenCount();
         return _payload;
     }
@@ -185,17 +211,24 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// Returns why the log refused a record. It also refuses new records while it removes those that a full disk has
     /// refused.
     /// </summary>
-    public Failure RefusalReason() =>
-        leadership.Refusal
-        ?? (
-            leadership.NoRoomReason is { } full
-                ? leadership.FullDisk(full)
-                : RangeFailures.TryAgain(ErrorCode.Overloaded, $"the write queue of range {leadership.Range} is full")
-        );
+    public Failure RefusalReason()
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return leadership.Refusal
+            ?? (
+                leadership.NoRoomReason is { } full
+                    ? leadership.FullDisk(full)
+                    : RangeFailures.TryAgain(
+                        ErrorCode.Overloaded,
+                        $"the write queue of range {leadership.Range} is full"
+                    )
+            );
+    }
 
     /// <summary>Adds an answer to a request that repeats a pending one.</summary>
     public Task<WriteResult> Repeat(Proposal original, WriteResult result)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var repeated = new Proposal(original.Lsn, original.Timestamp, writes: null, result) { SharesRecord = true };
         _pending.Enqueue(repeated);
         return repeated.Task;
@@ -204,6 +237,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <summary>Returns the pending record of another attempt of a write; null if there is none.</summary>
     public Proposal? FindAttempt(WriteId id, bool isRepetition)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (!isRepetition && _repetitions == 0)
             return null;
         foreach (var proposal in _pending)
@@ -222,16 +256,20 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// Returns an answer without a record of its own. If it depends on a proposal, it waits for that commit; otherwise
     /// it could describe something that never happened. An answer based on committed data only needs a valid epoch.
     /// </summary>
-    public ValueTask<WriteResult> Answer(WriteResult result, bool dependsOnProposal) =>
-        dependsOnProposal ? new(WaitFor(result))
-        : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
-        : new(ConfirmAsync(result));
+    public ValueTask<WriteResult> Answer(WriteResult result, bool dependsOnProposal)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return dependsOnProposal ? new(WaitFor(result))
+            : leadership.Log!.MayAnswer(_replica.Clock.Last) ? new(result)
+            : new(ConfirmAsync(result));
+    }
 
     /// <summary>
     /// Returns the newest version of a key in the order of the log, as a write at a timestamp finds it.
     /// </summary>
     public NewestVersion FindNewest(ReadOnlyMemory<byte> key, Timestamp at)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (Overlay.TryGet(key, out var proposed))
             return new(proposed.Timestamp, IsLive(proposed.IsTombstone, proposed.ExpiresAt, at), IsProposed: true)
             {
@@ -251,6 +289,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <exception cref="InvalidDataException">The state does not match the log. The leadership must end.</exception>
     public bool TryApplyNext(Lsn committed, [NotNullWhen(true)] out Proposal? applied)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (!_pending.TryPeek(out applied) || applied.Lsn > committed)
             return false;
         if (applied.HasRecord)
@@ -282,6 +321,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <returns>All proposals. The caller must complete them.</returns>
     public List<Proposal> TakeAll(Lsn firstNotSent, Failure unknown, Failure notSent)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         List<Proposal> all = [.. _pending];
         foreach (var proposal in all)
             proposal.Result = WriteResult.Failed(

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
@@ -159,6 +160,7 @@ public sealed class RangeChangeFeed
     /// </summary>
     internal void Tick()
     {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread);
         List<ChangeWatchers.Watcher>? overdue;
         List<ChangeWatchers.Watcher>? expired = null;
         lock (_replica.Gate)
@@ -184,12 +186,16 @@ public sealed class RangeChangeFeed
     /// <summary>
     /// Removes the watchers that the last applied records concern. The caller must wake them without the gate.
     /// </summary>
-    internal List<ChangeWatchers.Watcher>? TakeConcerned() =>
-        _watchers.Count == 0 ? null : _watchers.TakeConcerned(_replica.Store, Resolved());
+    internal List<ChangeWatchers.Watcher>? TakeConcerned()
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _watchers.Count == 0 ? null : _watchers.TakeConcerned(_replica.Store, Resolved());
+    }
 
     /// <summary>Wakes all watchers, so that they notice the end of the leadership.</summary>
     internal void WakeAll()
     {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread);
         List<ChangeWatchers.Watcher>? all;
         lock (_replica.Gate)
             all = _watchers.TakeAll();
@@ -204,17 +210,21 @@ public sealed class RangeChangeFeed
     }
 
     /// <summary>Returns the highest GC threshold that the connected feeds allow.</summary>
-    internal Timestamp Bound(Timestamp threshold) => _protections.Bound(threshold);
+    internal Timestamp Bound(Timestamp threshold)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _protections.Bound(threshold);
+    }
 
     private static bool HasResult(ChangeSelection selection, RangeChanges request) =>
         selection.Count > 0 || selection.UpTo >= request.AtLeast;
 
     /// <summary>
-    /// Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp. Requires the
-    /// gate.
+    /// Returns why a request is refused; null if it is not. Raises the clock to the requested timestamp.
     /// </summary>
     private Failure? Check(RangeChanges request, ChangeInterval interval, Timestamp after)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         if (request.MaxChanges < 1 || request.MaxBytes < 1)
@@ -231,11 +241,11 @@ public sealed class RangeChangeFeed
     /// <summary>
     /// Returns the timestamp up to which the applied versions are complete for good, provided that this leader is still
     /// valid. It is below every pending record and every intent, because the versions of a transaction appear at or
-    /// above its prepare timestamp. An intent counts from its proposal until its resolution is applied. Requires the
-    /// gate.
+    /// above its prepare timestamp. An intent counts from its proposal until its resolution is applied.
     /// </summary>
     private Timestamp Resolved()
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var resolved = _proposals.OldestRecord is { } pending ? pending.Previous : _replica.Clock.Now();
         return
             _replica.Transactions.Prepared.Oldest is { } prepared

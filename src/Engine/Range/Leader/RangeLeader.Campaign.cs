@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -160,10 +161,12 @@ public sealed partial class RangeLeader
         CancellationToken catchingUp
     )
     {
-        if (_leadership.Log is not { } log)
-            return _leadership.Refusal;
+        ReplicatedLog? log;
         lock (_replica.Gate)
         {
+            log = _leadership.Log;
+            if (log is null)
+                return _leadership.Refusal;
             if (_leadership.CheckVoterChange() is { } unfinished)
                 return unfinished;
         }
@@ -207,7 +210,11 @@ public sealed partial class RangeLeader
     /// <summary>
     /// No quorum will answer any more. So a stop does not wait for accepted requests, and they get an unknown outcome.
     /// </summary>
-    public void SkipDrain() => _drainSkipped.TrySetResult();
+    public void SkipDrain()
+    {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread);
+        _drainSkipped.TrySetResult();
+    }
 
     /// <summary>
     /// Stops: refuses new requests, waits until all accepted ones are answered, and releases the lease, so that another
@@ -298,6 +305,10 @@ public sealed partial class RangeLeader
             if (Descriptor.Growth is { } growth && !MergingFaults.GrowBelowSeal)
                 _replica.Clock.Restore(growth.SealedAt); // other ranges have let its lowest keys be read up to then
             var now = _replica.Clock.Now();
+            Debug.Assert(
+                now > campaign.LowWater || ReplicationFaults.NoLowWater,
+                "a leader begins above all that earlier ones wrote or let be read"
+            );
             _leadership.Open(log, now);
             var header = new byte[RangeRecordType.LeaderStartHeaderBytes];
             BinaryPrimitives.WriteUInt64LittleEndian(header, campaign.LowWater.Value);

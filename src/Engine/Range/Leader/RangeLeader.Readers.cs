@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Replication;
 using GrainDb.Interfaces.Replicas;
 
@@ -28,7 +29,14 @@ public sealed partial class RangeLeader
         }
     }
 
-    private ReplicaDescriptor[] NamedReaders => _readers ?? Descriptor.Readers ?? [];
+    private ReplicaDescriptor[] NamedReaders
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _readers ?? Descriptor.Readers ?? [];
+        }
+    }
 
     /// <summary>
     /// Names the replicas that get the log without voting. They must exist. They count for no quorum, and no commit

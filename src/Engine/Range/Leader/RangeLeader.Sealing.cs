@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -52,13 +53,19 @@ public sealed partial class RangeLeader
         }
     }
 
-    /// <summary>Requires the gate.</summary>
-    private Failure? CheckBare() =>
-        _leadership.Refusal ?? (_replica.IsBare && HasSettledVoters ? null : RangeFailures.NotBare);
+    private Failure? CheckBare()
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _leadership.Refusal ?? (_replica.IsBare && HasSettledVoters ? null : RangeFailures.NotBare);
+    }
 
     /// <summary>
     /// Raises the clock above the beginning of every transaction that this range refuses. These decisions end with the
-    /// range, and the next one refuses all that began up to the seal instead. Requires the gate.
+    /// range, and the next one refuses all that began up to the seal instead.
     /// </summary>
-    private bool TryPassDecisions() => _replica.Clock.TryReceive(_replica.Transactions.Decisions.FindLastBeginning());
+    private bool TryPassDecisions()
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _replica.Clock.TryReceive(_replica.Transactions.Decisions.FindLastBeginning());
+    }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
@@ -140,9 +141,9 @@ public sealed partial class RangeLeader
         }
     }
 
-    /// <summary>Requires the gate.</summary>
     private Proposal? ProposeLast(byte type, byte[] payload, out Failure? failure)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var record = new TransactionalRecord(type, payload, TransactionId.None);
         var proposal = _proposals.Propose(
             type,
@@ -158,10 +159,11 @@ public sealed partial class RangeLeader
 
     /// <summary>
     /// Each voter holds the upper part twice until the new range is led, and cannot refuse that once the split is in
-    /// the log. The upper part is taken for half of the range. Requires the gate.
+    /// the log. The upper part is taken for half of the range.
     /// </summary>
     private Failure? CheckRoomForCopy()
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_replica.HasDamagedRun || _replica.IsGivingUp)
             return RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} has a damaged run");
         var (memory, bytes) = (_replica.Options.Memory, _replica.Store.AllocatedBytes / 2);
@@ -174,17 +176,21 @@ public sealed partial class RangeLeader
 
     /// <summary>
     /// Returns why the replicas of the new range could not all be filled, each from the voter beside it; null if they
-    /// could. Requires the gate.
+    /// could.
     /// </summary>
-    private Failure? CheckFillable(RangeConfiguration voters) =>
-        SplittingFaults.ChangeVotersMeanwhile
-        || (
-            HasSettledVoters
-            && Configuration
-                .Voters.Select(voter => voter.Node)
-                .ToHashSet()
-                .SetEquals(voters.Voters.Select(voter => voter.Node))
-        )
+    private Failure? CheckFillable(RangeConfiguration voters)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return
+            SplittingFaults.ChangeVotersMeanwhile
+            || (
+                HasSettledVoters
+                && Configuration
+                    .Voters.Select(voter => voter.Node)
+                    .ToHashSet()
+                    .SetEquals(voters.Voters.Select(voter => voter.Node))
+            )
             ? null
             : RangeFailures.TryAgain(ErrorCode.Unavailable, $"range {Range} is changing its nodes");
+    }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Keys;
@@ -72,9 +73,11 @@ public sealed partial class RangeLeader
         return result with { Replicas = isAll ? log.Votes(lsn) : log.VotesWithReaders(lsn) };
     }
 
-    /// <summary>Requires the gate.</summary>
-    private Attempted<WriteResult> Attempt(RangeWrite request, long timeout) =>
-        _checks.Check(request) is { } refused
+    private Attempted<WriteResult> Attempt(RangeWrite request, long timeout)
+    {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        return _checks.Check(request) is { } refused
             ? WriteResult.Failed(refused)
             : _transactions.FindObstacle(request, timeout) ?? new(_writes.Evaluate(request), null);
+    }
 }

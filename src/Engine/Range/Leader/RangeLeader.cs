@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Replication;
 using GrainDb.Engine.State;
@@ -259,8 +260,9 @@ public sealed partial class RangeLeader
     /// <inheritdoc/>
     Action? IReplicatedLogObserver.OnCommitted(Lsn first, Lsn last)
     {
+        Debug.Assert(last <= _leadership.Log!.CommitLsn, "a version is readable only after its record is committed");
         RangeInstruments.BatchSize.Record((long)(last.Value - first.Value + 1));
-        if (first == _leadership.Log!.Start)
+        if (first == _leadership.Log.Start)
             _acceptor.CommitAndApply(new Lsn(first.Value - 1));
         var answered = new List<Proposal>();
         List<ChangeWatchers.Watcher>? concerned;
@@ -331,8 +333,9 @@ public sealed partial class RangeLeader
         _ended.TrySetResult();
     }
 
-    private static void CompleteAll(List<Proposal> proposals)
+    private void CompleteAll(List<Proposal> proposals)
     {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread, "no caller's code runs while the gate is held");
         foreach (var proposal in proposals)
             proposal.Complete();
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
@@ -30,6 +31,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     public Failure? Check(RangeWrite request)
     {
+        Debug.Assert(leadership.Replica.Gate.IsHeldByCurrentThread);
         if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
 
@@ -66,6 +68,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     public Failure? Check(RangeTransact request)
     {
+        Debug.Assert(leadership.Replica.Gate.IsHeldByCurrentThread);
         if (leadership.CheckServing(request.Generation) is { } refused)
             return refused;
         var transaction = request.Request;
@@ -97,6 +100,7 @@ internal sealed class RequestChecks(Leadership leadership)
 
     private Failure? Check(TransactionWork work)
     {
+        Debug.Assert(leadership.Replica.Gate.IsHeldByCurrentThread);
         if (leadership.CheckServing(work.Generation) is { } refused)
             return refused;
         if (work.Transaction.IsNone || work.ReadTimestamp.IsZero)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -24,7 +25,14 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     internal readonly record struct Obstacle(PreparedTransaction Holder, ReadOnlyMemory<byte> Key);
 
     /// <summary>Whether any transaction is prepared or proposed to be.</summary>
-    public bool HasPrepared => replica.Transactions.Prepared.Count + proposals.Ahead.Prepared.Count > 0;
+    public bool HasPrepared
+    {
+        get
+        {
+            Debug.Assert(replica.Gate.IsHeldByCurrentThread);
+            return replica.Transactions.Prepared.Count + proposals.Ahead.Prepared.Count > 0;
+        }
+    }
 
     /// <summary>
     /// Returns the intents on written or read keys, and the locks on written keys. Locks do not conflict with each
@@ -34,7 +42,11 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
         IEnumerable<ReadOnlyMemory<byte>> written,
         IEnumerable<ReadOnlyMemory<byte>> read,
         IEnumerable<RoutingInterval> intervals
-    ) => IntentsAndLocks(written, read, intervals).Where(obstacle => !proposals.IsFreed(obstacle.Holder.Id));
+    )
+    {
+        Debug.Assert(replica.Gate.IsHeldByCurrentThread);
+        return IntentsAndLocks(written, read, intervals).Where(obstacle => !proposals.IsFreed(obstacle.Holder.Id));
+    }
 
     private IEnumerable<Obstacle> IntentsAndLocks(
         IEnumerable<ReadOnlyMemory<byte>> written,
@@ -86,10 +98,13 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
         IEnumerable<RoutingInterval> intervals
     ) => Obstacles(written, read, intervals).Select(obstacle => obstacle.Holder).FirstOrDefault();
 
-    public PreparedTransaction? FindHolder(TransactionWork work) =>
-        replica.Transactions.Prepared.MayObstruct(work) || proposals.Ahead.Prepared.MayObstruct(work)
+    public PreparedTransaction? FindHolder(TransactionWork work)
+    {
+        Debug.Assert(replica.Gate.IsHeldByCurrentThread);
+        return replica.Transactions.Prepared.MayObstruct(work) || proposals.Ahead.Prepared.MayObstruct(work)
             ? FindHolder(work.Writes.Select(write => write.Key), work.ReadKeys, work.ReadIntervals)
             : null;
+    }
 
     /// <summary>
     /// Returns a failure if a key was changed above the transaction's snapshot, because the first committer wins;
@@ -97,6 +112,7 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     /// </summary>
     public Failure? FindChanged(TransactionWork work)
     {
+        Debug.Assert(replica.Gate.IsHeldByCurrentThread);
         var changed = new List<ReadOnlyMemory<byte>>();
         foreach (var key in work.Writes.Select(write => write.Key).Concat(work.ReadKeys))
         {
@@ -138,6 +154,7 @@ internal sealed class TransactionConflicts(RangeReplica replica, ProposalQueue p
     /// </summary>
     public Timestamp? FindOwn(TransactionWork work)
     {
+        Debug.Assert(replica.Gate.IsHeldByCurrentThread);
         if (work.Writes.Length == 0)
             return null;
         var versions = replica.Store.ChangesOf(

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
@@ -70,7 +71,14 @@ public sealed class TransactionDecisions
     /// </summary>
     internal bool IsClosed => State.IsClosed || _ahead.FindResolve(TransactionId.None) is not null;
 
-    private TransactionState State => _replica.Transactions;
+    private TransactionState State
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _replica.Transactions;
+        }
+    }
 
     /// <summary>See <see cref="IKeyRange.ResolveAsync"/>.</summary>
     public ValueTask<Failure?> ResolveAsync(Resolution[] resolutions)
@@ -183,6 +191,7 @@ public sealed class TransactionDecisions
     /// </summary>
     internal bool TryFindDecided(TransactionId transaction, [NotNullWhen(true)] out Task<WriteResult>? decided)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         decided =
             _ahead.FindCommit(transaction) is { } pending
                 ? _proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })

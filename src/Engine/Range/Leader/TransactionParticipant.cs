@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -41,7 +42,14 @@ internal sealed class TransactionParticipant(
     /// <summary>Whether any transaction is prepared or proposed to be.</summary>
     public bool HasPrepared => _conflicts.HasPrepared;
 
-    private TransactionState State => _replica.Transactions;
+    private TransactionState State
+    {
+        get
+        {
+            Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+            return _replica.Transactions;
+        }
+    }
 
     /// <summary>
     /// Whether the limit of prepared transactions is reached. Further ones are refused until some are decided.
@@ -127,6 +135,7 @@ internal sealed class TransactionParticipant(
     /// </summary>
     public Attempted<WriteResult>? FindObstacle(RangeWrite request, long timeout)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (FindStamp(request.Idempotency, TransactionId.None, timeout) is { } stamp)
         {
             var repeated = new WriteResult { IsRepeated = true, ServedBy = leadership.ServedBy };
@@ -155,6 +164,7 @@ internal sealed class TransactionParticipant(
         WriteResult result
     )
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (leadership.CheckMemory(writes) is { } noMemory)
             return new(WriteResult.Failed(noMemory));
         head = head with { Terms = room.TermsOf(head.Stamp) };
@@ -195,6 +205,7 @@ internal sealed class TransactionParticipant(
 
     private Attempted<PrepareResult> Prepare(RangePrepare request, WaitDie rule, long timeout)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var (work, evaluated) = (request.Work, NotEvaluated);
         if (_ahead.FindPrepare(work.Transaction) is { } pending)
             return Prepared(new(proposals.Repeat(pending, new WriteResult { Version = pending.Timestamp })));
@@ -280,6 +291,7 @@ internal sealed class TransactionParticipant(
     /// </summary>
     private Attempted<RangeCommitResult> Commit(RangeCommit request, WaitDie rule, long timeout)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var work = request.Work;
         var holdsElsewhere = request.Others.Length > 0;
         TransactResult? found = null;
@@ -372,6 +384,7 @@ internal sealed class TransactionParticipant(
 
     private Attempted<TransactResult> Transact(RangeTransact request, long timeout)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var transaction = request.Request;
         if (transaction.Writes.Count > 0 && FindRepeated(request, timeout) is { } repeated)
             return repeated;

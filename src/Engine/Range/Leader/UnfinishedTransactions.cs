@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -60,10 +61,11 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
 
     /// <summary>
     /// Returns a task that completes with the decision on a prepared transaction, or the reason why the request cannot
-    /// wait. Requires the gate.
+    /// wait.
     /// </summary>
     public Failure? BeginWait(PreparedTransaction transaction, long deadline, out Task resolved)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         resolved = Task.CompletedTask;
         if (CheckReachable(transaction) is { } cutOff)
             return cutOff;
@@ -126,12 +128,12 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
 
     /// <summary>
     /// Removes the requests that wait for the applied decisions. The caller must complete them without the gate.
-    /// Requires the gate.
     /// </summary>
     /// <param name="applied">The applied proposals.</param>
     /// <returns>Null if there are none.</returns>
     public List<TaskCompletionSource>? TakeWaiters(List<Proposal> applied)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (_waiters.Count == 0)
             return null;
         var woken = new List<TaskCompletionSource>();
@@ -147,6 +149,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// <summary>Wakes the requests that wait for decisions which have just arrived. Call it without the gate.</summary>
     public void WakeFor(Resolution[] resolutions)
     {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread);
         var woken = new List<TaskCompletionSource>();
         lock (_replica.Gate)
         {
@@ -160,6 +163,7 @@ internal sealed class UnfinishedTransactions(Leadership leadership)
     /// <summary>Wakes all waiting requests, because the decision may never come.</summary>
     public void WakeAll()
     {
+        Debug.Assert(!_replica.Gate.IsHeldByCurrentThread);
         var woken = new List<TaskCompletionSource>();
         lock (_replica.Gate)
             _waiters.TakeAll(woken);

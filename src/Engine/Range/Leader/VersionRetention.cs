@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -145,10 +146,11 @@ public sealed class VersionRetention
 
     /// <summary>
     /// Lowers a threshold below the versions that an undecided intent may create, and to the oldest snapshot that may
-    /// still be read. Requires the gate.
+    /// still be read.
     /// </summary>
     private Timestamp KeepVersionsInUse(Timestamp threshold)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         var oldest = _replica.Transactions.Prepared.Oldest ?? _proposals.Ahead.Prepared.Oldest;
         if (oldest is { } intent && intent <= threshold)
             threshold = intent.Previous;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.State;
 using GrainDb.Interfaces.Errors;
@@ -40,10 +41,11 @@ internal sealed class WaitDie(
     /// <summary>Whether the request has met another transaction.</summary>
     public bool HasMet { get; private set; }
 
-    /// <summary>Returns the refusal, or the event that the next attempt must wait for. Requires the gate.</summary>
+    /// <summary>Returns the refusal, or the event that the next attempt must wait for.</summary>
     public Attempted<T> Meet<T>(long timeout)
         where T : IFailable<T>
     {
+        Debug.Assert(leadership.Replica.Gate.IsHeldByCurrentThread);
         var obstacles = conflicts.Obstacles(work).ToList();
         var holders = obstacles.Select(obstacle => obstacle.Holder).Distinct().ToList();
 

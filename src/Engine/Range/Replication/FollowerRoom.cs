@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Replicas;
 
@@ -50,9 +51,10 @@ internal sealed class FollowerRoom(
             return MemoryOf(replica) >= MemoryLevel.Full;
     }
 
-    /// <summary>Takes a peer's answer to an append; null if none came. Requires the lock.</summary>
+    /// <summary>Takes a peer's answer to an append; null if none came.</summary>
     public void Note(Peer peer, AppendAnswer? answer)
     {
+        Debug.Assert(gate.IsHeldByCurrentThread);
         peer.Memory = answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null;
         peer.IsDiskFull = answer is { IsDiskFull: true };
         if (peer.Memory >= MemoryLevel.Full || _quorumMemory >= MemoryLevel.Full)

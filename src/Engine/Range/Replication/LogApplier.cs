@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -28,6 +29,7 @@ public sealed class LogApplier
 
     private readonly RangeReplica _replica;
     private readonly ReplicationOptions _options;
+    private readonly Lock _turn;
 
     // Records of the log that are not applied. Used in the turn.
     private readonly UnappliedRecords _unapplied = new();
@@ -39,8 +41,9 @@ public sealed class LogApplier
     // Only grows, unless a snapshot replaces the log.
     private Lsn _commit;
 
-    internal LogApplier(RangeReplica replica, ReplicationOptions options)
+    internal LogApplier(RangeReplica replica, ReplicationOptions options, Lock turn)
     {
+        _turn = turn;
         _replica = replica;
         _options = options;
         _commit = replica.AppliedLsn;
@@ -93,6 +96,9 @@ public sealed class LogApplier
         }
     }
 
+    /// <summary>Whether this thread has the replica's turn. For assertions.</summary>
+    internal bool IsInTurn => _turn.IsHeldByCurrentThread;
+
     /// <summary>The applied position, and the newest timestamp that is closed with it.</summary>
     internal (Lsn Lsn, Timestamp Closed) Applied
     {
@@ -136,30 +142,34 @@ public sealed class LogApplier
         }
     }
 
-    /// <summary>The leader on this node applied its own record. Under the gate.</summary>
+    /// <summary>The leader on this node applied its own record.</summary>
     internal void NoteOwnCommit(Lsn lsn)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (lsn > _commit)
             _commit = lsn;
         _closed.Applied(_replica.AppliedLsn);
     }
 
-    /// <summary>The leader on this node closed a timestamp. Under the gate.</summary>
+    /// <summary>The leader on this node closed a timestamp.</summary>
     internal void NoteOwnClosed(Lsn after, Timestamp closed)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         _closed.Add(after, closed);
         _closed.Applied(_replica.AppliedLsn);
     }
 
-    /// <summary>
-    /// Keeps records that were appended in memory until they are applied, within bounds. In the turn.
-    /// </summary>
-    internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records) =>
+    /// <summary>Keeps records that were appended in memory until they are applied, within bounds.</summary>
+    internal void Keep(Lsn first, Lsn last, ReadOnlyMemory<byte> records)
+    {
+        Debug.Assert(IsInTurn);
         _unapplied.Add(first, last, records, _replica.Options.Memory.Shrink(_options.MaxUnappliedBytes));
+    }
 
-    /// <summary>The log was cut at an LSN; no record after it was committed. In the turn, under the gate.</summary>
+    /// <summary>The log was cut at an LSN; no record after it was committed.</summary>
     internal void Truncate(Lsn from)
     {
+        Debug.Assert(IsInTurn && _replica.Gate.IsHeldByCurrentThread);
         _unapplied.TruncateSuffix(from);
         _closed.DropPending();
     }
@@ -167,6 +177,7 @@ public sealed class LogApplier
     /// <summary>A snapshot replaced log and state. In the turn; takes the gate.</summary>
     internal void Replace(Lsn applied)
     {
+        Debug.Assert(IsInTurn);
         lock (_replica.Gate)
         {
             Truncate(Lsn.Zero);
@@ -184,6 +195,7 @@ public sealed class LogApplier
     /// </exception>
     internal bool ApplySome()
     {
+        Debug.Assert(IsInTurn);
         if (!_replica.IsLoaded)
             return true;
         var commit = CommitLsn;
@@ -240,6 +252,7 @@ public sealed class LogApplier
 
     private Timestamp BelowIntents(Timestamp snapshot)
     {
+        Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
         if (!_replica.IsLoaded)
             return Timestamp.Zero; // undecided intents are not loaded yet
         return

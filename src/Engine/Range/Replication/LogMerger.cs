@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Replicas;
@@ -29,6 +30,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     /// <exception cref="InvalidDataException">The records contradict what is committed here.</exception>
     public Lsn Merge(Lsn prev, ReadOnlyMemory<byte> records, Lsn committed = default)
     {
+        Debug.Assert(applier.IsInTurn);
         var incoming = LogWindow.EndOf(records, prev);
         if (
             incoming.Last <= _log.LastLsn
@@ -54,6 +56,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
     /// <summary>Whether the log has this record, or had it.</summary>
     public bool Matches(Lsn lsn, Epoch epoch)
     {
+        Debug.Assert(applier.IsInTurn);
         // What precedes the log is in a checkpoint: committed, and so equal everywhere.
         return !_log.TryGetEpoch(lsn, out var here) ? lsn <= replica.AppliedLsn : here == epoch;
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -87,6 +88,11 @@ public sealed partial class ReplicaAcceptor
 
     private void GrantLease(AppendRequest request)
     {
+        Debug.Assert(IsInTurn);
+        Debug.Assert(
+            request.Epoch == Replica.Promise.PromisedEpoch || ReplicationFaults.SkipEpochCheck,
+            "only the leader of the promised epoch appends and gets a lease"
+        );
         _leases.Grant(request.Leader, request.LeaseTimestamp, _options.LeaseDuration);
         (ExpectsLeader, Transferee) = (true, "");
     }
@@ -181,14 +187,18 @@ public sealed partial class ReplicaAcceptor
         }
     }
 
-    private bool StandsBy(Epoch epoch, Candidate candidate) =>
-        Replica.Promise is var promise
-        && (promise.PromisedEpoch, promise.PromisedNonce, promise.PromisedNode)
-            == (epoch, candidate.Nonce, candidate.Node);
+    private bool StandsBy(Epoch epoch, Candidate candidate)
+    {
+        Debug.Assert(IsInTurn);
+        return Replica.Promise is var promise
+            && (promise.PromisedEpoch, promise.PromisedNonce, promise.PromisedNode)
+                == (epoch, candidate.Nonce, candidate.Node);
+    }
 
     /// <summary>Accepts the sender as the leader of its epoch; otherwise says why not.</summary>
     private AppendOutcome? Follow(Guid replica, Epoch epoch, Candidate leader, Timestamp clock, out IContender? deposed)
     {
+        Debug.Assert(IsInTurn);
         deposed = null;
         if (replica != Id)
             return AppendOutcome.UnknownReplica;
@@ -244,6 +254,8 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Answers an append, up to whose end the log is durable and equals the leader's.</summary>
     private AppendAnswer Acknowledge(AppendRequest request, Lsn verified)
     {
+        Debug.Assert(IsInTurn);
+        Debug.Assert(verified <= Replica.Log.LastLsn, "what an answer acknowledges is in the log");
         var log = Replica.Log;
         var bound = ReplicationFaults.CommitUnverified ? log.LastLsn : verified;
         Applier.Commit(request.CommitLsn < bound ? request.CommitLsn : bound, verified, request.Closed);
@@ -299,6 +311,7 @@ public sealed partial class ReplicaAcceptor
     /// </summary>
     private void GiveVoteUp()
     {
+        Debug.Assert(IsInTurn);
         _recovery = Guid.NewGuid(); // a late message about an earlier one must not end it
         Replica.WritePromise(Replica.Promise with { ReplicaState = (byte)ReplicaState.Recovering });
     }

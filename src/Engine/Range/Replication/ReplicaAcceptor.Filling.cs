@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
@@ -19,8 +20,15 @@ public sealed partial class ReplicaAcceptor
     /// <summary>Whether the replica still waits for its first state.</summary>
     public bool IsUnfilled => Replica.Promise.ReplicaState == ReplicaFiles.UnfilledState;
 
-    /// <summary>Whether a snapshot from the leader would only repeat what this node has. In the turn.</summary>
-    private bool IsBeingFilled => _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillTimeout);
+    /// <summary>Whether a snapshot from the leader would only repeat what this node has.</summary>
+    private bool IsBeingFilled
+    {
+        get
+        {
+            Debug.Assert(IsInTurn);
+            return _filling || (IsUnfilled && _time.GetElapsedTime(_opened) < _options.FillTimeout);
+        }
+    }
 
     /// <summary>
     /// Fills the replica, which then votes. Durable when it returns; a crash before that leaves it empty. Blocks, but

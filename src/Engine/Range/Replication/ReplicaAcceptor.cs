@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Nodes;
@@ -68,7 +69,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
         _options = options;
         _time = time;
         _opened = time.GetTimestamp();
-        Applier = new LogApplier(replica, options);
+        Applier = new LogApplier(replica, options, _turn);
         _log = new LogMerger(replica, Applier);
         _snapshots = new SnapshotReceiver(replica, _log, Applier);
 
@@ -360,6 +361,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
 
     private PromiseAnswer? CheckPromise(PromiseRequest request)
     {
+        Debug.Assert(IsInTurn);
         if (request.Replica != Id)
             return Answer(PromiseOutcome.UnknownReplica);
         if ((IsRecovering && !ReplicationFaults.RecoveringVotes) || Replica.Log.Status == WalStatus.Broken)
@@ -408,6 +410,9 @@ public sealed partial class ReplicaAcceptor : IDisposable
         }
     }
 
+    /// <summary>Whether this thread has the turn, and has not taken it after the gate. For assertions.</summary>
+    private bool IsInTurn => _turn.IsHeldByCurrentThread && !Replica.Gate.IsHeldByCurrentThread;
+
     private Candidate Promised => new(Replica.Promise.PromisedNode, Replica.Promise.PromisedNonce);
 
     private PromiseAnswer Answer(PromiseOutcome outcome) =>
@@ -421,6 +426,11 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Makes the promise durable if it is new.</summary>
     private void RecordPromise(Epoch epoch, Candidate candidate)
     {
+        Debug.Assert(IsInTurn);
+        Debug.Assert(
+            epoch >= Replica.Promise.PromisedEpoch || ReplicationFaults.NoSelfPromise,
+            "the promised epoch never falls"
+        );
         if (Replica.Promise.PromisedEpoch != epoch || Promised != candidate)
             Replica.WritePromise(
                 Replica.Promise with
@@ -435,6 +445,7 @@ public sealed partial class ReplicaAcceptor : IDisposable
     /// <summary>Removes the contender on this node if the replica follows another one now.</summary>
     private IContender? TakeDeposed(Candidate follows)
     {
+        Debug.Assert(IsInTurn);
         if (_contender is not { } contender || contender.Candidate == follows)
             return null;
         _contender = null;

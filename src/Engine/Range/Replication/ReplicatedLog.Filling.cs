@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
@@ -37,9 +38,10 @@ internal sealed partial class ReplicatedLog
             ? peer.FailedBlock is null
             : answer.Outcome == AppendOutcome.Accepted && !request.Records.IsEmpty && answer.DurableLsn < _start;
 
-    /// <summary>The peer has just answered. Under the lock.</summary>
+    /// <summary>The peer has just answered.</summary>
     private void NoteFilling(Peer peer)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         if (ReplicationFaults.BreakOffTransfers)
             return;
         peer.FilledAt = peer.HeardAt;

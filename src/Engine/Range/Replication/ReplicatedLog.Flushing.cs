@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Wal;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Replicas;
@@ -45,6 +46,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
             bool start;
             lock (_gate)
             {
+                Debug.Assert(_flushing.Last == _sealed, "a batch is sent before it counts as durable here");
                 (_localDurable, _atDiskSince) = (_flushing.Last, null);
                 if (IsFar)
                     AddToPipeline();
@@ -95,11 +97,13 @@ internal sealed partial class ReplicatedLog : ITurnTaker
         Finish();
     }
 
-    /// <summary>
-    /// The wait for a turn counts as time at the disk, because the turn before may stall. Requires the gate.
-    /// </summary>
-    private void MarkBusy() =>
+    /// <summary>The wait for a turn counts as time at the disk, because the turn before may stall.</summary>
+    private void MarkBusy()
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        Debug.Assert(!_busy && _ended is null, "one batch at a time goes to the own disk");
         (_busy, _resting, _step, _atDiskSince) = (true, false, FlushStep.Forming, _time.GetTimestamp());
+    }
 
     private void StartFlush()
     {
@@ -116,6 +120,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
         {
             if (_ended is not null)
                 return false;
+            Debug.Assert(_busy && _flushing.IsEmpty, "the batch before is committed, refused or in the pipeline");
             (_flushing, _forming, _step) = (_forming, _flushing, FlushStep.Closed);
             _rest.Left();
             _flushingSince = _formingSince;
@@ -129,6 +134,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
     {
         lock (_gate)
         {
+            Debug.Assert(batch.First == _sealed.Next, "records are sent without a gap, and no LSN is sent twice");
             _window.Add(new RecentBatches.Batch(batch.First, batch.Last, batch.Bytes.ToArray()));
             (_sealed, _step) = (batch.Last, FlushStep.Sent);
             MeasureRoundTrip();
@@ -162,6 +168,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
                 return;
             }
             first = _flushing.First;
+            Debug.Assert(first > _sealed, "a record that was sent is never refused");
             _refusing = true;
             _flushing.Clear();
             _forming.Clear();

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -200,11 +201,16 @@ internal sealed partial class ReplicatedLog
         );
     }
 
-    /// <summary>Whether every voter has everything up to an LSN. Under the lock.</summary>
-    public bool HaveAll(Lsn lsn) => _configuration.Members.All(member => MatchOf(member.Id) >= lsn.Value);
+    /// <summary>Whether every voter has everything up to an LSN.</summary>
+    public bool HaveAll(Lsn lsn)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        return _configuration.Members.All(member => MatchOf(member.Id) >= lsn.Value);
+    }
 
     private void RenewLease()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var sentAt = (long)
             Quorum.Reached(_configuration, id =>
                 id == _acceptor.Id ? long.MaxValue : (ulong)(_peers.GetValueOrDefault(id)?.AckedAt ?? 0)
@@ -224,11 +230,14 @@ internal sealed partial class ReplicatedLog
         );
     }
 
-    private bool IsConfirmed(long asked, Guid without) =>
-        !_fenced
-        && Quorum.IsReached(_configuration, id =>
-            id != without && (id == _acceptor.Id || _peers.GetValueOrDefault(id)?.AckedNumber > asked)
-        );
+    private bool IsConfirmed(long asked, Guid without)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        return !_fenced
+            && Quorum.IsReached(_configuration, id =>
+                id != without && (id == _acceptor.Id || _peers.GetValueOrDefault(id)?.AckedNumber > asked)
+            );
+    }
 
     /// <summary>
     /// Closes timestamps shortly before the clock. Every record is stamped and enqueued under the replica's gate, so
@@ -256,10 +265,11 @@ internal sealed partial class ReplicatedLog
 
     /// <summary>
     /// What is closed once everything up to <paramref name="last"/> is applied: nothing below a record that comes
-    /// later. Under the lock.
+    /// later.
     /// </summary>
     private Timestamp ClosedAfter(Lsn last)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         if (last >= _closed.After || ReplicationFaults.CloseTooEarly)
             return _closed.Closed;
         if (last != _sealed)
@@ -271,6 +281,7 @@ internal sealed partial class ReplicatedLog
     /// <summary>Completes waits whose condition is true now, or can never be. Without the lock.</summary>
     private void CompleteWaiters()
     {
+        Debug.Assert(!_gate.IsHeldByCurrentThread);
         List<(Waiter Waiter, bool Holds)>? done = null;
         lock (_gate)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Replicas;
 
@@ -259,19 +260,19 @@ internal sealed partial class ReplicatedLog
         && _window.Count > 0
         && peer.Reach.Next >= _window[_window.Count - 1].First;
 
-    /// <summary>A configuration is in force as soon as it is in the log. Under the lock.</summary>
+    /// <summary>A configuration is in force as soon as it is in the log.</summary>
     private void UseConfiguration(Lsn lsn, RangeConfiguration configuration)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         _ownConfigurations.Add((lsn, configuration));
         _configuration = configuration;
         SetPeers();
     }
 
-    /// <summary>
-    /// Records from an LSN on were refused: the earlier configuration is in force again. Under the lock.
-    /// </summary>
+    /// <summary>Records from an LSN on were refused: the earlier configuration is in force again.</summary>
     private void TakeBackConfigurations(Lsn from)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         if (_ownConfigurations.RemoveAll(own => own.Lsn >= from) == 0)
             return;
         _configuration = _ownConfigurations[^1].Configuration;

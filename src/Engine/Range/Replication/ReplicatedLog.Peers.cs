@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -24,12 +25,20 @@ internal sealed partial class ReplicatedLog
     /// <param name="IsPipelined">Whether it followed an append that had no answer yet.</param>
     private readonly record struct Sending(long Number, long At, bool IsBesideSnapshot, bool IsPipelined);
 
-    /// <summary>What a follower must have to count for the next commit. Under the lock.</summary>
-    private Lsn Needed => Max(_commit, _start);
+    /// <summary>What a follower must have to count for the next commit.</summary>
+    private Lsn Needed
+    {
+        get
+        {
+            Debug.Assert(_gate.IsHeldByCurrentThread);
+            return Max(_commit, _start);
+        }
+    }
 
     /// <summary>Sends what is due to each peer without a request under way. Any thread, no lock held.</summary>
     private void Pump()
     {
+        Debug.Assert(!_gate.IsHeldByCurrentThread);
         try
         {
             SendDue();
@@ -90,6 +99,8 @@ internal sealed partial class ReplicatedLog
 
     private Sending MarkSent(Peer peer, long now, bool isPipelined = false)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        Debug.Assert(_ended is null, "nothing is sent after the end of the leadership");
         (peer.SentAt, peer.SentNumber) = (now, ++_sendNumber);
         return new(_sendNumber, now, peer.IsTakingSnapshot, isPipelined);
     }
@@ -222,6 +233,8 @@ internal sealed partial class ReplicatedLog
             isCopy = isNewcomer && last.Next < peer.FirstNew;
             lock (_gate)
             {
+                if (_ended is not null)
+                    return; // the log may be another leader's by now
                 if (last.Next < Needed)
                     peer.Lag.NoteLongLog();
                 request = Request(peer, prev, prevEpoch, records, last);
@@ -256,6 +269,7 @@ internal sealed partial class ReplicatedLog
 
     private async Task SendAsync(Peer peer, AppendRequest request, Sending sending, bool isCopy = false)
     {
+        Debug.Assert(!_gate.IsHeldByCurrentThread, "no call goes out under the lock");
         try
         {
             var answer = await _transport.AppendAsync(peer.Replica, request);
@@ -293,6 +307,7 @@ internal sealed partial class ReplicatedLog
     /// <returns>Why leadership is over; null if it goes on.</returns>
     private DeposedException? TakeAnswer(Peer peer, AppendRequest request, Sending sending, AppendAnswer? answer)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         peer.LastOutcome = answer?.Outcome;
         peer.Detail = answer?.Detail;
         peer.IsSilent = answer is null;

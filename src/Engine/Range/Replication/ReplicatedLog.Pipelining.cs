@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
@@ -36,6 +37,7 @@ internal sealed partial class ReplicatedLog
 
     private void MeasureRoundTrip()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var nearness = Quorum.Reached(_configuration, id => (ulong)(TimeSpan.MaxValue - RoundTripTo(id)).Ticks);
         _roundTrip = nearness == 0 ? TimeSpan.Zero : TimeSpan.MaxValue - TimeSpan.FromTicks((long)nearness);
     }
@@ -48,6 +50,7 @@ internal sealed partial class ReplicatedLog
     /// <summary>Makes way for the next batch, after the current one has become durable here.</summary>
     private void AddToPipeline()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         _pipeline.Enqueue((_flushing.Last, _flushing.Count, _flushing.RecordBytes, _sentAt));
         _pipelinedRecords += _flushing.Count;
         _pipelinedBytes += _flushing.RecordBytes;
@@ -57,6 +60,7 @@ internal sealed partial class ReplicatedLog
 
     private void RemoveCommittedFromPipeline()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         while (_pipeline.TryPeek(out var batch) && batch.Last <= _observed)
         {
             _pipeline.Dequeue();
@@ -69,6 +73,7 @@ internal sealed partial class ReplicatedLog
     /// <summary>Makes the append that follows those under way to a peer; null if none may, or nothing is new.</summary>
     private AppendRequest? TryExtendPipeline(Peer peer)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         if (!IsFar || peer.Pipelined >= MaxPipelined || peer.PipelineEnd is not { } end || end < _start)
             return null;
         var index = _window.IndexOf(end.Next);
@@ -86,6 +91,8 @@ internal sealed partial class ReplicatedLog
     /// </returns>
     private bool EndAppend(Peer peer, int bytes, Sending sending, AppendAnswer? answer)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        Debug.Assert(sending.IsPipelined || peer.InFlight, "outside a pipeline, a peer gets one append at a time");
         if (!sending.IsPipelined)
             peer.InFlight = false;
         else if (sending.Number > peer.GivenUpTo)

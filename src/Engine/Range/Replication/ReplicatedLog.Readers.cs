@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
 
@@ -39,17 +40,18 @@ internal sealed partial class ReplicatedLog
         }
     }
 
-    /// <summary>
-    /// The number of regions in which a voter or a reader has everything up to an LSN. Under the lock.
-    /// </summary>
-    public int CountRegions(Lsn lsn, Func<string, string?> regionOf) =>
-        _configuration
+    /// <summary>The number of regions in which a voter or a reader has everything up to an LSN.</summary>
+    public int CountRegions(Lsn lsn, Func<string, string?> regionOf)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        return _configuration
             .Members.Concat(_readers)
             .Where(replica => MatchOf(replica.Id) >= lsn.Value)
             .Select(replica => regionOf(replica.Node))
             .OfType<string>()
             .Distinct(StringComparer.Ordinal)
             .Count();
+    }
 
     /// <summary>What every voter and every reader has.</summary>
     public List<ReplicaVote> VotesWithReaders(Lsn lsn)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replication;
@@ -8,9 +9,9 @@ namespace GrainDb.Engine.Replication;
 /// </summary>
 internal sealed partial class ReplicatedLog
 {
-    /// <summary>Under the gate.</summary>
     private void BeginRepair(Peer peer, Lsn from)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var replica = _acceptor.Replica;
         if (_time.GetTimestamp() < peer.RepairAt || peer.IsTakingSnapshot || replica.HasDamagedRun)
             return;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
@@ -97,7 +98,8 @@ internal sealed partial class ReplicatedLog
         _configuration = acceptor.Configuration;
         _ownConfigurations.Add((_sealed, _configuration));
         Room = new(acceptor.Id, _peers, () => _configuration, _gate);
-        SetPeers();
+        lock (_gate)
+            SetPeers();
     }
 
     public FollowerRoom Room { get; }
@@ -170,10 +172,11 @@ internal sealed partial class ReplicatedLog
 
     /// <summary>
     /// Whether the caller should schedule the flush now. Otherwise the batch under way starts the next one, or one more
-    /// record does, or the timer. Under the gate.
+    /// record does, or the timer.
     /// </summary>
     private bool TryStart()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         if (_busy || _forming.IsEmpty || _ended is not null || _pipeline.Count >= MaxPipelined)
             return false;
         var rest =
@@ -272,6 +275,10 @@ internal sealed partial class ReplicatedLog
                 AdvanceCommit();
                 if (_ended is not null || _observing || _observed >= _commit)
                     break;
+                Debug.Assert(
+                    _start <= _commit && _commit <= _localDurable,
+                    "a commit is of this epoch, and durable in the own log"
+                );
                 _observing = true;
                 (first, last) = (_observed.Next, _commit);
             }
@@ -304,6 +311,7 @@ internal sealed partial class ReplicatedLog
     {
         lock (_gate)
         {
+            Debug.Assert(_observing && _observed < last, "the owner learns of each commit once, and in order");
             _observing = false;
             _observed = last;
             RemoveCommittedFromPipeline();
@@ -325,6 +333,7 @@ internal sealed partial class ReplicatedLog
 
     private void AdvanceCommit()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var reached = new Lsn(
             Quorum.Reached(_configuration, ReplicationFaults.ReaderCounts ? MatchWithReaders : _matchOf)
         );

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
@@ -30,6 +31,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// <exception cref="WalBrokenException">The log failed: the replica is broken.</exception>
     public SnapshotAnswer Receive(SnapshotChunk chunk)
     {
+        Debug.Assert(applier.IsInTurn);
         if (!IsNeeded(chunk))
             return Wanted(chunk.Count);
         if (_first is not null && !IsOfSameCheckpoint(chunk, _first))
@@ -126,6 +128,7 @@ internal sealed class SnapshotReceiver(RangeReplica replica, LogMerger log, LogA
     /// <summary>Ends the transfer, and removes what it has left unfinished.</summary>
     public void GiveUp()
     {
+        Debug.Assert(applier.IsInTurn);
         using var install = _install;
         using var sink = _sink;
         (_first, _written, _install, _repair, _sink) = (null, 0, null, null, null);

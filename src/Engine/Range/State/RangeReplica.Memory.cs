@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 
 namespace GrainDb.Engine.State;
@@ -48,6 +49,7 @@ public sealed partial class RangeReplica
     /// <summary>Tells the guard the present size. Call it after a batch of changes, with the gate.</summary>
     internal void CountMemory()
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         _account.Set(_state.AllocatedBytes + ProposedBytes);
         Options.Runs?.Cache.Trim();
         if (IsLoaded)

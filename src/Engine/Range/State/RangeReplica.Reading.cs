@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
@@ -16,6 +17,7 @@ public sealed partial class RangeReplica
     /// <returns>Why the versions could not be read; null if they were.</returns>
     internal ValueTask<Failure?> WalkAsync(Action<IVersionWalks> walk, bool isLong = false)
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         if (Store.HasLayers)
             return new(ReadAsync(Store.OpenView(), walk, isLong));
         walk(new TableWalks(Store.Table));
@@ -24,8 +26,11 @@ public sealed partial class RangeReplica
 
     /// <summary>The same on this thread, which blocks. Call it without the gate.</summary>
     /// <param name="walk">Also gets the GC threshold.</param>
-    internal T Walk<T>(Func<IVersionWalks, Timestamp, T> walk) =>
-        Read(table => walk(new TableWalks(table), table.GcThreshold), view => walk(view, view.Threshold));
+    internal T Walk<T>(Func<IVersionWalks, Timestamp, T> walk)
+    {
+        Debug.Assert(!Gate.IsHeldByCurrentThread);
+        return Read(table => walk(new TableWalks(table), table.GcThreshold), view => walk(view, view.Threshold));
+    }
 
     /// <summary>Fetches what an attempt has missed. The next attempt must repeat all checks.</summary>
     /// <returns>Why the request must end; null if it can go on.</returns>

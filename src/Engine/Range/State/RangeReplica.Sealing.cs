@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
 
@@ -11,17 +12,23 @@ public sealed partial class RangeReplica
 
     /// <summary>
     /// Whether it has no version, not even a tombstone, and no result that somebody may still ask for. Prepared
-    /// transactions do not count. Requires the gate.
+    /// transactions do not count.
     /// </summary>
-    internal bool IsBare =>
-        IsLoaded
-        && (Store.Versions == 0 || (MergingFaults.SealWithTombstones && HasOnlyDeadKeys()))
-        && _state.Splits.Count == 0
-        && !HasDamagedRun
-        && !IsGivingUp
-        && !Transactions.IsClosed
-        && (Transactions.Unsettled.Count == 0 || MergingFaults.SealUnsettled)
-        && (!Transactions.HasResults || MergingFaults.SealWithResults);
+    internal bool IsBare
+    {
+        get
+        {
+            Debug.Assert(Gate.IsHeldByCurrentThread);
+            return IsLoaded
+                && (Store.Versions == 0 || (MergingFaults.SealWithTombstones && HasOnlyDeadKeys()))
+                && _state.Splits.Count == 0
+                && !HasDamagedRun
+                && !IsGivingUp
+                && !Transactions.IsClosed
+                && (Transactions.Unsettled.Count == 0 || MergingFaults.SealUnsettled)
+                && (!Transactions.HasResults || MergingFaults.SealWithResults);
+        }
+    }
 
     /// <summary>
     /// Returns a GC threshold after which no version is left; null if there is none, or the versions are in runs. Walks

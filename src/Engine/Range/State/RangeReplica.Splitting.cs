@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Runs;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -121,10 +122,11 @@ public sealed partial class RangeReplica
 
     /// <summary>
     /// Up to when the versions here can be complete for a key that the range once had: until the split that took the
-    /// key, or without an end if none was applied. Null if the versions are removed. Requires the gate.
+    /// key, or without an end if none was applied. Null if the versions are removed.
     /// </summary>
     internal Timestamp? FindHeldUntil(byte[] key)
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         if (IsBelow(_state.Bound))
             return Timestamp.Max;
         return _state

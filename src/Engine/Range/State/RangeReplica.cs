@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Life;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Records;
@@ -244,13 +245,11 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>
-    /// Applies a committed record. Records must come in LSN order. The caller holds <see cref="Gate"/> or has exclusive
-    /// access.
-    /// </summary>
+    /// <summary>Applies a committed record. Records must come in LSN order.</summary>
     /// <exception cref="InvalidDataException">The record is invalid or leaves a gap.</exception>
     internal void Apply(in WalRecord record)
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         if (record.Lsn <= AppliedLsn)
             return;
         if (record.Lsn != AppliedLsn.Next)
@@ -277,6 +276,7 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
     /// <summary>Records that the leader has applied a record that it had in memory.</summary>
     internal void MarkApplied(Lsn lsn, Timestamp timestamp, bool changed)
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         AppliedLsn = lsn;
         AppliedTimestamp = Timestamp.Later(AppliedTimestamp, timestamp);
         if (changed)
@@ -325,9 +325,10 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>The caller holds the gate. A state that was dropped while this one was read stays dropped.</summary>
+    /// <summary>A state that was dropped while this one was read stays dropped.</summary>
     private void TakeState(RangeState state)
     {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         if (_state == Dropped)
             throw NotLoaded;
         _state.Store.Dispose();
@@ -553,9 +554,12 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         return progress.PassComplete;
     }
 
-    /// <summary>Applies the record of a threshold that the leader had in memory. Requires the gate.</summary>
-    internal void RaiseThreshold(ThresholdRecord record, Timestamp at) =>
+    /// <summary>Applies the record of a threshold that the leader had in memory.</summary>
+    internal void RaiseThreshold(ThresholdRecord record, Timestamp at)
+    {
+        Debug.Assert(Gate.IsHeldByCurrentThread);
         (IsLoaded ? _state : throw NotLoaded).RaiseThreshold(record, at);
+    }
 
     /// <summary>Whether garbage must still leave the files; see <see cref="Erasure"/>.</summary>
     internal bool HasGarbageToErase
@@ -567,14 +571,20 @@ public sealed partial class RangeReplica : ILoggedReplica, IDisposable
         }
     }
 
-    /// <summary>
-    /// Whether only the older checkpoints and the log still have what is being erased. Requires the gate.
-    /// </summary>
-    private bool EndsErasure =>
-        _state.Erasure.IsPending
-        && (
-            HasRuns ? RunFiles!.Garbage.ErasedUpTo >= _state.Erasure.WantedUpTo : !_state.Store.Table.CollectionPending
-        );
+    /// <summary>Whether only the older checkpoints and the log still have what is being erased.</summary>
+    private bool EndsErasure
+    {
+        get
+        {
+            Debug.Assert(Gate.IsHeldByCurrentThread);
+            return _state.Erasure.IsPending
+                && (
+                    HasRuns
+                        ? RunFiles!.Garbage.ErasedUpTo >= _state.Erasure.WantedUpTo
+                        : !_state.Store.Table.CollectionPending
+                );
+        }
+    }
 
     /// <summary>Whether there is garbage for another pass.</summary>
     public bool HasGarbage

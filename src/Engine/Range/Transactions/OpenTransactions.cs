@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Transactions;
@@ -143,6 +144,7 @@ internal sealed class OpenTransactions(
     /// <summary>Runs while the table has anything. Requires the gate until its pause.</summary>
     private async Task SweepAsync()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var pause = Task.Delay(SweepInterval, context.Time);
         _isSweeping = true;
         await pause;

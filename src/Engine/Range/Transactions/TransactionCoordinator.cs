@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Records;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
@@ -232,9 +233,12 @@ public sealed partial class TransactionCoordinator
             return Keep(keyspace, routed, isOfCommit);
     }
 
-    /// <summary>Requires the gate. Once the commit has begun, only its own writes are kept.</summary>
-    private Failure? Keep(string keyspace, KeyWrite write, bool isOfCommit) =>
-        (isOfCommit ? null : CheckActive()) ?? _writes.Add(keyspace, write, isOfCommit);
+    /// <summary>Once the commit has begun, only its own writes are kept.</summary>
+    private Failure? Keep(string keyspace, KeyWrite write, bool isOfCommit)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        return (isOfCommit ? null : CheckActive()) ?? _writes.Add(keyspace, write, isOfCommit);
+    }
 
     /// <summary>
     /// Like <see cref="WriteAsync"/> for a delete, but the result says whether the key exists in the snapshot with the

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Changes;
 using GrainDb.Engine.Records;
@@ -161,11 +162,10 @@ internal sealed class ChangeStream : IChangeStream
         NotifyReader();
     }
 
-    /// <summary>
-    /// Takes the next complete changes, or the end of the feed; null if there are none yet. The caller holds the lock.
-    /// </summary>
+    /// <summary>Takes the next complete changes, or the end of the feed; null if there are none yet.</summary>
     private ChangeBatch? TryTake()
     {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
         if (_end is not null)
             return new([], _generation.Merger.Position, _end);
         var waiting = _generation.Merger.WaitingBytes;

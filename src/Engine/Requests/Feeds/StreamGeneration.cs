@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Changes;
 using GrainDb.Interfaces.Changes;
@@ -89,11 +90,10 @@ internal sealed class StreamGeneration
         _stream.NotifyReader();
     }
 
-    /// <summary>
-    /// Asks every range to confirm soon that it is complete up to a timestamp. The caller holds the lock.
-    /// </summary>
+    /// <summary>Asks every range to confirm soon that it is complete up to a timestamp.</summary>
     public void RequestResolved(Timestamp resolved)
     {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
         if (resolved <= _wanted)
             return;
         _wanted = resolved;
@@ -141,8 +141,12 @@ internal sealed class StreamGeneration
         }
     }
 
-    /// <summary>Wakes the readings that wait for room, after a delivery. The caller holds the lock.</summary>
-    public void MakeRoom() => _room.Raise();
+    /// <summary>Wakes the readings that wait for room, after a delivery.</summary>
+    public void MakeRoom()
+    {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
+        _room.Raise();
+    }
 
     public void Replace(KeyspaceMap map) => _stream.Replace(this, map);
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
@@ -66,6 +67,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     /// <returns>False if something else has replaced one of the layers first.</returns>
     public bool TryReplace(Layers old, SortedRun[] runs)
     {
+        Debug.Assert(directory.Gate.IsHeldByCurrentThread);
         if (old.Runs.Except(Layers.Runs).Any() || old.Frozen.Except(Layers.Frozen).Any())
             return false;
         Show(new(directory, [.. Layers.Frozen.Except(old.Frozen)], [.. Layers.Runs.Except(old.Runs), .. runs]));
@@ -74,7 +76,11 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     }
 
     /// <summary>Versions were erased, so what requests have fetched does not hold any more.</summary>
-    public void NoteErased() => Generation = new();
+    public void NoteErased()
+    {
+        Debug.Assert(directory.Gate.IsHeldByCurrentThread);
+        Generation = new();
+    }
 
     /// <summary>Writes the frozen tables to a run. Blocks: call it without the gate, and one at a time.</summary>
     /// <param name="oldestInTable">Tells under the gate from when the active table has versions.</param>
@@ -82,6 +88,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
     /// <exception cref="DiskFullException">The run does not fit.</exception>
     public void Flush(Func<Timestamp> oldestInTable, long freedBytes)
     {
+        Debug.Assert(!directory.Gate.IsHeldByCurrentThread);
         if (Layers.Frozen is [])
             return;
         var room = directory.Room.ForFlush(freedBytes);
@@ -141,7 +148,11 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
         }
     }
 
-    public void EndMerge(Layers inputs) => _merging.ExceptWith(inputs.Runs);
+    public void EndMerge(Layers inputs)
+    {
+        Debug.Assert(directory.Gate.IsHeldByCurrentThread);
+        _merging.ExceptWith(inputs.Runs);
+    }
 
     public void Dispose()
     {
@@ -185,6 +196,7 @@ internal sealed class LayerStack(RunDirectory directory, RunManifest manifest) :
 
     private RunMerge Begin(Layers replaced, RunFile? file, Timestamp oldestInTable, MergeRoom room)
     {
+        Debug.Assert(directory.Gate.IsHeldByCurrentThread);
         var rest = file is null ? [] : SortedRun.Of(Array.FindAll(replaced.Runs[0].Files, other => other != file));
         var others = new Layers(
             directory,

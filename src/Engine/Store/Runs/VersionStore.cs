@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using GrainDb.Engine.Mvcc;
 using GrainDb.Interfaces.Keys;
@@ -69,7 +70,11 @@ internal sealed partial class VersionStore : IDisposable
     public void FlushFrozen(long freedBytes) => Stack?.Flush(() => Table.Oldest, freedBytes);
 
     /// <summary>Only with layers.</summary>
-    public StoreView OpenView() => new(Stack!.Layers, Table, GcThreshold);
+    public StoreView OpenView()
+    {
+        Debug.Assert(Stack!.Layers.Directory.Gate.IsHeldByCurrentThread);
+        return new(Stack.Layers, Table, GcThreshold);
+    }
 
     /// <summary>About how many bytes a copy of the versions from a key on has.</summary>
     public long MeasureFrom(byte[] key) =>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Text;
 using GrainDb.Interfaces.Errors;
 using Microsoft.Extensions.Logging;
@@ -190,9 +191,10 @@ internal sealed class OutgoingLink(
         }
     }
 
-    /// <summary>Tells the other parts of this node whether the other node is up. Under the gate.</summary>
+    /// <summary>Tells the other parts of this node whether the other node is up.</summary>
     private void Publish()
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var answering = _silo is not null && _silence < network.Silence ? _open?.Connection : null;
         if (answering == _answering)
             return;

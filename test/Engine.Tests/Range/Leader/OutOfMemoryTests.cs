@@ -48,7 +48,8 @@ public sealed class OutOfMemoryTests
         );
 
         payload.Fails = true;
-        Assert.Throws<InsufficientMemoryException>(() => replica.Apply(record));
+        lock (replica.Gate)
+            Assert.Throws<InsufficientMemoryException>(() => replica.Apply(record));
 
         var reader = new FollowerReader(_rig.Acceptor, Descriptor, default, "node1", "local");
         Assert.Equal(ErrorCode.Unavailable, reader.Read(new RangeRead("a"u8.ToArray(), now, 1)).Failure?.Code);

@@ -28,13 +28,15 @@ public sealed class ProposalQueueTests
             _rig.Time,
             new Unconcerned()
         );
-        leadership.Open(log, _rig.Clock.Now());
+        lock (_rig.Replica.Gate)
+            leadership.Open(log, _rig.Clock.Now());
         _queue = new ProposalQueue(leadership);
     }
 
     [Fact]
     public void An_answer_waits_for_the_records_that_were_proposed_before_it_and_for_no_other()
     {
+        using var gate = _rig.Replica.Gate.EnterScope();
         var first = Propose("a");
         var answer = _queue.Answer(new WriteResult { Existed = true }, dependsOnProposal: true).AsTask();
         var second = Propose("b");
@@ -51,6 +53,7 @@ public sealed class ProposalQueueTests
     [Fact]
     public void The_oldest_record_is_the_first_that_is_not_applied()
     {
+        using var gate = _rig.Replica.Gate.EnterScope();
         var first = Propose("a");
         _ = _queue.WhenCommitted();
         var second = Propose("b");
@@ -66,6 +69,7 @@ public sealed class ProposalQueueTests
     [Fact]
     public void The_newest_version_of_a_key_is_proposed_until_the_last_of_its_proposals_is_applied()
     {
+        using var gate = _rig.Replica.Gate.EnterScope();
         var first = Propose("k");
         var second = Propose("k");
 
@@ -79,6 +83,7 @@ public sealed class ProposalQueueTests
     [Fact]
     public void What_the_log_gives_up_is_unknown_where_others_have_it_and_leaves_nothing_behind()
     {
+        using var gate = _rig.Replica.Gate.EnterScope();
         var old = Newest("k");
         var sent = Propose("k");
         var repeated = _queue.Repeat(sent, new WriteResult());

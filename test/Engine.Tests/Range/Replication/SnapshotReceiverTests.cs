@@ -17,6 +17,7 @@ public sealed class SnapshotReceiverTests : IDisposable
 
     private readonly FaultyFileSystem _disk = new();
     private readonly RangeReplica _replica;
+    private readonly Lock _turn = new();
     private readonly LogApplier _applier;
     private readonly LogMerger _log;
     private readonly SnapshotReceiver _receiver;
@@ -37,7 +38,7 @@ public sealed class SnapshotReceiverTests : IDisposable
             _disk,
             new HybridLogicalClock(source.Time, HybridLogicalClock.DefaultMaxOffset)
         );
-        _applier = new LogApplier(_replica, ReplicationOptions.Default);
+        _applier = new LogApplier(_replica, ReplicationOptions.Default, _turn);
         _log = new LogMerger(_replica, _applier);
         _receiver = new SnapshotReceiver(_replica, _log, _applier);
     }
@@ -103,7 +104,8 @@ public sealed class SnapshotReceiverTests : IDisposable
         _disk.Faults = _ =>
         {
             _disk.Faults = _ => DiskFault.None;
-            meanwhile = _receiver.Receive(_chunks[^1]);
+            lock (_turn)
+                meanwhile = _receiver.Receive(_chunks[^1]);
             return DiskFault.None;
         };
         _replica.Checkpoint(CancellationToken.None);
@@ -116,13 +118,15 @@ public sealed class SnapshotReceiverTests : IDisposable
 
     public void Dispose()
     {
-        _receiver.Dispose();
+        lock (_turn)
+            _receiver.Dispose();
         _log.Dispose();
         _replica.Dispose();
     }
 
     private int Receive(SnapshotChunk chunk)
     {
+        using var turn = _turn.EnterScope();
         var answer = _receiver.Receive(chunk);
         Assert.Equal(AppendOutcome.Accepted, answer.Outcome);
         return answer.NextIndex;

@@ -111,7 +111,10 @@ public sealed class RunStorageTests
     {
         var replica = RunCrashTests.Filled();
         var files = replica.RunPaths;
-        using (replica.Replica.Store.OpenView())
+        IDisposable view;
+        lock (replica.Replica.Gate)
+            view = replica.Replica.Store.OpenView();
+        using (view)
         {
             Assert.True(replica.Merge());
             replica.Checkpoint();
