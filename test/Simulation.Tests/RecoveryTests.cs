@@ -112,6 +112,52 @@ public sealed class RecoveryTests
         Assert.Empty(keys.FindMissing());
     }
 
+    /// <summary>The preview has no time, so it ends after a hundred ranges. The lost one comes first.</summary>
+    [Fact]
+    public void A_preview_opens_several_replicas_at_once_and_none_for_a_range_that_was_not_split_off_it()
+    {
+        const int Ranges = 120;
+        var profile = Profile.WithFixedRanges(3) with
+        {
+            CatalogVoters = 1,
+            Control = ControlOptions.Default with { SurveyTime = TimeSpan.Zero },
+        };
+        using var cluster = new SimulatedCluster(new World(1, Trace.None), profile);
+        new PlacedKeyspace(
+            new() { Name = ControlKeys.Keyspace, ReplicationFactor = 1 },
+            [
+                [],
+                .. Enumerable.Range(1, Ranges - 1).Select(at => new[] { (byte)at }),
+            ],
+            place => [place == Ranges - 1 ? 2 : 1]
+        ).CreateIn(cluster);
+        var (asking, holder, lost) = (cluster.Names[0], cluster.Names[1], cluster.Names[2]);
+        cluster.Kill(lost);
+        cluster.Restart(holder);
+        cluster.Wait(MemberTable.DeclaredDeadAfter * 3);
+        var oneWay = TimeSpan.FromMilliseconds(50);
+        cluster.Network.Distance = (from, to) => from == to ? TimeSpan.Zero : oneWay;
+
+        RecoveryPreview? preview = null;
+        var began = cluster.World.Elapsed;
+        cluster.Begin(cluster[asking], async node =>
+            preview = await node.Node.Repairs.Recovery.PreviewAsync(
+                new([lost], ControlKeys.Keyspace),
+                CancellationToken.None
+            )
+        );
+        Assert.True(cluster.Until(() => preview is not null, SimulatedCluster.EndsWithin));
+
+        Assert.Null(Assert.Single(preview!.Ranges).Source);
+        Assert.Multiple(
+            () => Assert.Equal(99, new ControlKeys(cluster).Ranges.Count(IsOpen)),
+            () => Assert.InRange((cluster.World.Elapsed - began) / (2 * oneWay), 1, 25)
+        );
+        Assert.Empty(cluster.World.Failures);
+
+        bool IsOpen(RangeDescriptor range) => cluster[holder].Replicas.FindOpen(range.Id) is not null;
+    }
+
     [Fact]
     public void A_preview_finds_damage_that_no_node_has_noticed()
     {

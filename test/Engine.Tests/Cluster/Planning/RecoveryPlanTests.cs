@@ -24,6 +24,25 @@ public sealed class RecoveryPlanTests
     public void The_highest_epoch_wins_over_the_longest_log() =>
         Assert.Equal("eu2", Assert.Single(Find("eu3 eu4 eu5", On("eu1", 1, 9), On("eu2", 2, 5))).Source!.Replica.Node);
 
+    /// <param name="ids">Of the ranges in the order of their keys. The last one is lost.</param>
+    /// <param name="generation">Of them all: 1 if none was ever split.</param>
+    /// <param name="expected">The nearest comes first.</param>
+    [Theory]
+    [InlineData(new[] { 1, 2, 3, 4 }, 1, new long[0])]
+    [InlineData(new[] { 1, 2, 3, 4 }, 2, new long[] { 3, 2, 1 })]
+    [InlineData(new[] { 1, 3, 2, 4 }, 2, new long[] { 2, 1 })]
+    [InlineData(new[] { 1, 2, 5, 4 }, 2, new long[] { 2, 1 })]
+    public void An_ancestor_was_split_and_is_older_than_all_ranges_up_to_the_lost_one(
+        int[] ids,
+        int generation,
+        long[] expected
+    )
+    {
+        var all = Array.ConvertAll(ids, id => Range with { Id = new(id), Generation = generation });
+
+        Assert.Equal(expected, RecoveryPlan.FindSplitAncestors(all[^1], all).Select(id => id.Value));
+    }
+
     [Fact]
     public void A_node_that_is_only_down_still_counts() => Assert.Empty(Find("eu4 eu5", On("eu1"), On("eu2")));
 

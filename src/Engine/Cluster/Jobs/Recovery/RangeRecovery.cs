@@ -39,6 +39,9 @@ internal sealed class RangeRecovery(
     /// <summary>So many ranges are surveyed between two looks at the time.</summary>
     private const int RangesPerSurvey = 100;
 
+    /// <summary>The replicas that a node opens side by side. An opening mostly waits for the disk.</summary>
+    private const int OpenedAtOnce = 16;
+
     /// <summary>
     /// The preview compares the transactions that committed so near to the newest record of all sources.
     /// </summary>
@@ -349,8 +352,9 @@ internal sealed class RangeRecovery(
         var isAll = count is null && fitting == found.Count && unseen is [];
         var rest = found.Count - fitting + unseen.Count(range => !plan.SeemsSound(range)) + partitions.Count;
 
-        var bare = taken.FindAll(each => each.Source is null);
-        var older = unseen.Where(other => bare.Exists(each => RecoveryPlan.MayBeSplitOff(each.Range, other)));
+        var bare = taken.Where(each => each.Source is null);
+        var ancestors = bare.SelectMany(each => plan.FindSplitAncestors(each.Range)).ToHashSet();
+        var older = unseen.Where(other => ancestors.Contains(other.Id));
         found.AddRange(await FindStrandedAsync(plan, [.. older], found, cancellationToken));
         taken = await InheritAsync(plan, taken, found, cancellationToken);
 
@@ -419,34 +423,39 @@ internal sealed class RangeRecovery(
         );
     }
 
-    /// <summary>Each node answers for one replica at a time, because it may read all of it into memory.</summary>
+    /// <summary>
+    /// A node answers surveys with parts one at a time, because it may read the whole replica into memory for them.
+    /// </summary>
     private async Task<List<(RemainsSurvey Survey, ReplicaRemains Answer)>> SurveyAsync(
         IEnumerable<(string Node, RemainsSurvey Survey)> surveys,
         CancellationToken cancellationToken,
         TimeBudget? budget = null
     )
     {
-        var answers = await Task.WhenAll(surveys.GroupBy(each => each.Node).Select(AskInTurnAsync));
+        var answers = await Task.WhenAll(
+            surveys.GroupBy(each => each.Node, each => each.Survey).Select(AskInTurnAsync)
+        );
         return [.. answers.SelectMany(ofNode => ofNode)];
 
-        async Task<List<(RemainsSurvey, ReplicaRemains)>> AskInTurnAsync(IEnumerable<(string, RemainsSurvey)> ofNode)
+        async Task<List<(RemainsSurvey, ReplicaRemains)>> AskInTurnAsync(IGrouping<string, RemainsSurvey> ofNode)
         {
             var found = new List<(RemainsSurvey, ReplicaRemains)>();
-            foreach (var (node, survey) in ofNode.TakeWhile(_ => budget?.IsOver != true))
+            var atOnce = ofNode.All(survey => survey.Parts is []) ? OpenedAtOnce : 1;
+            foreach (var batch in ofNode.Chunk(atOnce).TakeWhile(_ => budget?.IsOver != true))
             {
-                if (
-                    await SuccessionCalls.AnswerAsync(
-                        node,
-                        nodes.SurveyRemainsAsync(node, survey),
-                        cancellationToken
-                    ) is
-                    { } answer
-                )
-                    found.Add((survey, answer));
+                var remains = await Task.WhenAll(batch.Select(survey => AskAsync(ofNode.Key, survey)));
+                foreach (var (survey, answer) in batch.Zip(remains))
+                {
+                    if (answer is not null)
+                        found.Add((survey, answer));
+                }
             }
 
             return found;
         }
+
+        Task<ReplicaRemains?> AskAsync(string node, RemainsSurvey survey) =>
+            SuccessionCalls.AnswerAsync(node, nodes.SurveyRemainsAsync(node, survey), cancellationToken);
     }
 
     /// <summary>What one plan takes, and about how many ranges it leaves to the next.</summary>

@@ -160,9 +160,8 @@ internal sealed class RecoveryPlan(
     /// </summary>
     public IEnumerable<RangeId> FindAncestors(RangeDescriptor range, IEnumerable<StrandedRange> stranded) =>
         stranded
-            .Select(each => each.Range)
-            .Where(other => MayBeSplitOff(range, other))
-            .Select(other => other.Id)
+            .Select(each => each.Range.Id)
+            .Intersect(FindSplitAncestors(range))
             .Union(
                 snapshot
                     .Successions.Where(row => snapshot.FindSuccessor(row.Successor)?.Id == range.Id)
@@ -189,10 +188,29 @@ internal sealed class RecoveryPlan(
                 .Select(other => other.Id)
             : [];
 
-    public static bool MayBeSplitOff(RangeDescriptor range, RangeDescriptor other) =>
-        other.Keyspace == range.Keyspace
-        && other.Id.Value < range.Id.Value
-        && other.Start.AsSpan().SequenceCompareTo(range.Start) < 0;
+    /// <summary>The ranges that a range may have been split off, directly or through others.</summary>
+    public IEnumerable<RangeId> FindSplitAncestors(RangeDescriptor range) =>
+        FindSplitAncestors(range, snapshot.FindKeyspace(range.Keyspace)!.Ranges);
+
+    /// <summary>
+    /// A split gives its upper part a new id, and raises the generation of its lower part. So an ancestor lies below,
+    /// has left its first generation, and is older than the range. It is also older than all ranges between the two:
+    /// ranges never change their order, so it cannot have had keys beyond one that existed before it.
+    /// </summary>
+    /// <param name="range">The range.</param>
+    /// <param name="all">The ranges of its keyspace, in the order of their keys.</param>
+    internal static IEnumerable<RangeId> FindSplitAncestors(RangeDescriptor range, IReadOnlyList<RangeDescriptor> all)
+    {
+        var oldest = range.Id.Value;
+        foreach (var below in all.TakeWhile(other => other.Id != range.Id).Reverse())
+        {
+            if (below.Id.Value > oldest)
+                continue;
+            oldest = below.Id.Value;
+            if (below.Generation > 1)
+                yield return below.Id;
+        }
+    }
 
     /// <summary>Whether a live node still leads it. A candidate reports that role too, but no epoch.</summary>
     public bool IsStillLed(StrandedRange range) =>
