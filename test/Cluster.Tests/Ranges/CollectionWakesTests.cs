@@ -57,9 +57,25 @@ public sealed class CollectionWakesTests
         Assert.Equal(Small, After(CollectionWakes.Interval, Erasure.NextAfter(new(100)).Value));
     }
 
-    private RangeId? After(TimeSpan span, ulong allowed)
+    [Theory]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, false)]
+    [InlineData(false, false, false)]
+    public void Only_a_failed_wake_on_a_full_disk_is_repeated_early(bool isFull, bool isElected, bool isRepeated)
+    {
+        _wakes.IsDiskFull = isFull;
+        _wakes.Note(Large, new Timestamp(100));
+        Assert.Equal(Large, After(CollectionWakes.Interval, allowed: 100));
+
+        Assert.Null(After(CollectionWakes.Interval, allowed: 100, isElected ? [] : [Large]));
+        Assert.Equal(isRepeated, After(CollectionWakes.RetryPause, allowed: 100, [Large]) == Large);
+    }
+
+    private RangeId? After(TimeSpan span, ulong allowed, RangeId[]? leaderless = null)
     {
         _time.Advance(span);
-        return _wakes.TakeDue([(Small, new(allowed)), (Large, new(allowed))], range => range == Large);
+        return _wakes.TakeDue([(Small, new(allowed)), (Large, new(allowed))], leaderless ?? [], range =>
+            range == Large
+        );
     }
 }

@@ -18,12 +18,18 @@ internal sealed class CollectionWakes(TimeProvider time)
     /// </summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMinutes(15);
 
+    /// <summary>On a full disk, after a wake that has elected no leader. Writes wait for that space.</summary>
+    public static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(1);
+
     /// <summary>Between two searches. Each wakes at most one range.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     private readonly long _started = time.GetTimestamp();
     private readonly Dictionary<RangeId, Timestamp?> _thresholds = [];
     private readonly Dictionary<RangeId, long> _woken = [];
+
+    // The woken ranges that have had no leader at any search since.
+    private readonly HashSet<RangeId> _unelected = [];
     private long _searched = time.GetTimestamp();
 
     /// <summary>The look after the start does not wait then.</summary>
@@ -39,12 +45,18 @@ internal sealed class CollectionWakes(TimeProvider time)
 
     /// <summary>Returns the range to wake now; null if there is none.</summary>
     /// <param name="unloaded">This node's unloaded ranges, with the thresholds that they may have.</param>
+    /// <param name="leaderless">This node's ranges without a leader. A failed election leaves a replica open.</param>
     /// <param name="isLarge">Whether a range has enough files to be worth a look. May read the disk.</param>
-    public RangeId? TakeDue(IEnumerable<(RangeId Range, Timestamp Allowed)> unloaded, Func<RangeId, bool> isLarge)
+    public RangeId? TakeDue(
+        IEnumerable<(RangeId Range, Timestamp Allowed)> unloaded,
+        IEnumerable<RangeId> leaderless,
+        Func<RangeId, bool> isLarge
+    )
     {
         if (time.GetElapsedTime(_searched) < Interval)
             return null;
         _searched = time.GetTimestamp();
+        _unelected.IntersectWith(leaderless);
         foreach (var (range, allowed) in unloaded)
         {
             if (_woken.TryGetValue(range, out var woken) && time.GetElapsedTime(woken) < Pause)
@@ -54,13 +66,14 @@ internal sealed class CollectionWakes(TimeProvider time)
                     ? IsRipe(range, Timestamp.Zero, allowed)
                     : NeedsLook(range, allowed, isLarge)
             )
-            {
-                _woken[range] = _searched;
-                return range;
-            }
+                return Wake(range);
         }
 
-        return null;
+        // Retries come last, so that ranges without a majority do not keep the others from their first wake.
+        if (!IsDiskFull || _unelected.Count == 0)
+            return null;
+        var oldest = _unelected.MinBy(range => _woken[range]);
+        return time.GetElapsedTime(_woken[oldest]) >= RetryPause ? Wake(oldest) : null;
     }
 
     /// <summary>Removes what is kept about deleted ranges.</summary>
@@ -70,7 +83,15 @@ internal sealed class CollectionWakes(TimeProvider time)
         {
             _thresholds.Remove(range);
             _woken.Remove(range);
+            _unelected.Remove(range);
         }
+    }
+
+    private RangeId Wake(RangeId range)
+    {
+        _woken[range] = _searched;
+        _unelected.Add(range);
+        return range;
     }
 
     private bool NeedsLook(RangeId range, Timestamp allowed, Func<RangeId, bool> isLarge)

@@ -62,15 +62,21 @@ internal sealed class IdleGarbage(
         if (catalog.Current is not { } snapshot || !HasRoom())
             return;
         _wakes.IsDiskFull = storage.Room.FullReason is not null;
-        var unloaded = snapshot
+        var own = snapshot
             .Ranges.Where(range => storage.FindReplica(range.Id) is { IsEventual: false, IsOpened: true })
-            .Where(range => range.On(node.Name) is not null && host.FindOpen(range.Id) is null)
+            .Where(range => range.On(node.Name) is not null);
+        var unloaded = own.Where(range => host.FindOpen(range.Id) is null)
             .Select(range => (range.Id, garbage.AllowedIn(range)));
-        if (_wakes.TakeDue(unloaded, range => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes) is not { } due)
+        if (_wakes.TakeDue(unloaded, own.Select(range => range.Id).Where(IsLeaderless), IsLarge) is not { } due)
             return;
         _wakes.Forget(range => snapshot.FindRange(range) is null);
         elections.Demand(due, ElectionReason.Collection);
     }
+
+    private bool IsLeaderless(RangeId range) =>
+        host.FindLeader(range) is null && LeaderHint.Of(host.FindOpen(range)).Serving is null;
+
+    private bool IsLarge(RangeId range) => storage.FileBytes(range) > 2 * options.Wal.MinShrunkBytes;
 
     /// <summary>The threshold at which a range is empty and may go; null if there is none.</summary>
     private Timestamp? FindLastThreshold(RangeReplica replica) =>
