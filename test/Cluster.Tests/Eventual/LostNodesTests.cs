@@ -162,8 +162,11 @@ public sealed class LostNodesTests(ITestOutputHelper output) : IAsyncLifetime
         await _cluster.StopAsync(1);
         await _cluster.StopAsync(0);
         for (var node = 0; node < 3; node++)
+        {
             // So that comparing has to find it.
-            Directory.Delete(Path.Combine(_directory.Path, $"Silo_{node}", "hints"), recursive: true);
+            var hints = Path.Combine(_directory.Path, $"Silo_{node}", "hints");
+            Array.ForEach(Directory.GetFiles(hints, "*", SearchOption.AllDirectories), File.Delete);
+        }
 
         var before = _repairs.Total;
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_cluster.RestartAsync));

@@ -51,7 +51,8 @@ public sealed class DivergedKeysTests
         {
             await node.KillAsync(cancellationToken);
             // So that comparing has to find it.
-            Directory.Delete(Path.Combine(node.DataDirectory, "hints"), recursive: true);
+            var hints = Path.Combine(node.DataDirectory, "hints");
+            Array.ForEach(Directory.GetFiles(hints, "*", SearchOption.AllDirectories), File.Delete);
         }
 
         foreach (var node in cluster.Nodes)

@@ -62,6 +62,9 @@ internal static partial class EventualHostLog
     [LoggerMessage(2108, LogLevel.Error, "this node cannot store hints: {Reason}")]
     public static partial void HintsBroken(ILogger logger, string reason);
 
+    [LoggerMessage(2121, LogLevel.Warning, "{Path} is a second log of hints, and the node does not deliver its hints")]
+    public static partial void SecondHintLog(ILogger logger, string path);
+
     [LoggerMessage(2109, LogLevel.Error, "delivering hints failed; the next round tries again")]
     public static partial void DeliveryFailed(ILogger logger, Exception exception);
 

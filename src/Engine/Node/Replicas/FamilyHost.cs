@@ -250,7 +250,7 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
     }
 
     private Failure? CheckRemoval(RangeId range, Guid replica, Epoch epoch) =>
-        opener.FindPromisedEpoch(range) > epoch
+        FindSlot(range)?.HasPromisedAbove(replica, epoch) == true || opener.FindPromisedEpoch(range) > epoch
             ? Failure.NotApplied(
                 ErrorCode.Unavailable,
                 $"replica {replica} of range {range} has promised an epoch above {epoch.Value}: another leader decides"

@@ -4,6 +4,7 @@ using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Nodes;
 using GrainDb.Interfaces.Ranges;
+using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Replicas;
 
@@ -61,6 +62,11 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
         if (life.BrokenReason is null && Logged is { BrokenReason: { } reason } replica && replica == Logged)
             Break(replica, reason);
     }
+
+    /// <summary>
+    /// Whether this process has seen the replica promise a higher epoch. Its files cannot tell while they are away.
+    /// </summary>
+    public virtual bool HasPromisedAbove(Guid replica, Epoch epoch) => false;
 
     /// <summary>Adds what the slot knows to the report of an idle replica.</summary>
     /// <param name="idle">The report of an idle one.</param>

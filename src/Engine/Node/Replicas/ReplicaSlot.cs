@@ -17,6 +17,7 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
 {
     private volatile Unfinished? _unfinished;
     private volatile ReplicaDescriptor[]? _closedWithoutVote;
+    private volatile LastPromise? _closedWith;
 
     /// <summary>In memory; null when it is not.</summary>
     public volatile ReplicaAcceptor? Acceptor;
@@ -130,6 +131,11 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
         };
     }
 
+    public override bool HasPromisedAbove(Guid replica, Epoch epoch) =>
+        (Acceptor is { } open ? LastPromise.Of(open) : _closedWith) is { } last
+        && last.Replica == replica
+        && last.Epoch > epoch;
+
     public override Task CloseAsync(IScheduler scheduler)
     {
         var acceptor = Acceptor!;
@@ -141,7 +147,17 @@ internal sealed class ReplicaSlot(RangeId range, string node, ReplicaLife life) 
             ? [new(NodeName, acceptor.Id)]
             : null;
         Acceptor = null;
-        return scheduler.RunAsync(acceptor.Dispose);
+        return scheduler.RunAsync(() =>
+        {
+            acceptor.Dispose();
+            _closedWith = LastPromise.Of(acceptor); // only now, because it could promise until it was disposed
+        });
+    }
+
+    private sealed record LastPromise(Guid Replica, Epoch Epoch)
+    {
+        public static LastPromise Of(ReplicaAcceptor acceptor) =>
+            new(acceptor.Id, acceptor.Replica.Promise.PromisedEpoch);
     }
 
     private sealed record Unfinished(Epoch Epoch, ReplicaDescriptor[] Voters);

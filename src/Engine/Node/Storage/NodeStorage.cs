@@ -299,6 +299,23 @@ internal sealed class NodeStorage
         Unlist(range, () => Manifest.Forget(range));
     }
 
+    /// <inheritdoc cref="ReplicaManifest.HintLog"/>
+    public Guid? HintLog
+    {
+        get
+        {
+            lock (_manifestLock)
+                return Manifest.HintLog;
+        }
+    }
+
+    /// <inheritdoc cref="ReplicaManifest.SetHintLog"/>
+    public void SetHintLog(Guid? log)
+    {
+        lock (_manifestLock)
+            Manifest.SetHintLog(log);
+    }
+
     /// <summary>The replicas in the manifest, by range id.</summary>
     public IReadOnlyDictionary<long, ReplicaManifest.Entry> Replicas
     {

@@ -101,10 +101,16 @@ internal sealed class ReplicaManifest
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasJournal { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public Guid? HintLog { get; init; }
     }
 
     /// <summary>Whether the journal must exist. It gets no entry before this is durable.</summary>
     public bool HasJournal => _content.HasJournal;
+
+    /// <summary>The log of hints that must exist; null if the node may begin one.</summary>
+    public Guid? HintLog => _content.HintLog;
 
     /// <summary>Whether earlier releases refuse the directory.</summary>
     public bool IsRaised => _content.Format == Format;
@@ -203,6 +209,16 @@ internal sealed class ReplicaManifest
     }
 
     public void SetJournal(bool exists) => Write(_content with { HasJournal = exists });
+
+    /// <summary>
+    /// Notes nothing while an earlier release may take the directory, because that release could replace the log and
+    /// leave the note.
+    /// </summary>
+    public void SetHintLog(Guid? log)
+    {
+        if (IsRaised)
+            Write(_content with { HintLog = log });
+    }
 
     /// <summary>
     /// Notes what has become of tails. That raises the format, because an earlier release would overlook it.

@@ -70,7 +70,8 @@ internal sealed class HintDelivery(
         if (catalog.Current is { } snapshot)
             await HandOffAsync(store, snapshot, stopping);
 
-        // It comes last, because on a full disk it may fit only when the hints are delivered.
+        // These come last, because on a full disk they may fit only when the hints are delivered.
+        hints.NoteInManifest();
         if (store.ShouldCheckpoint())
             store.Checkpoint(stopping);
     }

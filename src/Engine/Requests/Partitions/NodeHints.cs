@@ -15,6 +15,10 @@ namespace GrainDb.Engine.Partitions;
 /// long as the node runs. A damaged log is set aside, and a new one begins. Comparisons then bring the lost states to
 /// their replicas. Only states that no replica acknowledged are lost, in keyspaces that let hints count. A log of a
 /// newer program stays in its place for that program, and the node keeps no hints meanwhile.
+/// <para>
+/// The node also keeps none while its log is missing. A new log would tell the partitions that no hints wait here, and
+/// they might forget deletions and refuse the old hints before the log returns.
+/// </para>
 /// </summary>
 internal sealed class NodeHints(
     INodeSettings node,
@@ -35,8 +39,10 @@ internal sealed class NodeHints(
     private volatile HintStore? _store;
     private bool _isStopped;
 
-    /// <summary>The name of the log that was open last. While it is away, no other one begins.</summary>
-    private string? _current;
+    /// <summary>The log that was open last. The manifest may not name it yet.</summary>
+    private Guid? _current;
+
+    private string Root => Path.Combine(node.DataDirectory, Folder);
 
     /// <summary>The hints; null while the node cannot store any.</summary>
     public HintStore? Store => _store is { BrokenReason: null } store && clock.IsSettled ? store : null;
@@ -78,50 +84,90 @@ internal sealed class NodeHints(
         }
     }
 
+    /// <summary>Names the open log in the manifest, so that a later start notices if it is missing. Blocks.</summary>
+    public void NoteInManifest()
+    {
+        lock (_opening)
+        {
+            if (_store is null || _current == storage.HintLog)
+                return;
+            try
+            {
+                storage.Files.SyncDirectory(Root); // a killed process may have left the log's name only in the cache
+                storage.SetHintLog(_current);
+            }
+            catch (DiskFullException)
+            {
+                // The next round of the delivery tries again.
+            }
+        }
+    }
+
     private HintStore OpenOrReplace()
     {
-        var folder = Path.Combine(node.DataDirectory, Folder);
-        if (_current is null && !storage.Files.DirectoryExists(folder))
+        var known = _current ?? storage.HintLog;
+        if (known is { } expected && !storage.Files.DirectoryExists(DirectoryOf(expected)))
+            throw new DirectoryNotFoundException(
+                $"{DirectoryOf(expected)} is missing. Put it back, or create it empty if its hints are lost"
+            );
+        if (known is null && !storage.Files.DirectoryExists(Root))
         {
-            storage.Files.CreateDirectory(folder);
+            storage.Files.CreateDirectory(Root);
             storage.Files.SyncDirectory(node.DataDirectory);
         }
 
-        foreach (var name in _current is null ? storage.Files.ListDirectories(folder) : [_current])
+        var logs = storage
+            .Files.ListDirectories(Root)
+            .Select(name => Guid.TryParseExact(name, "N", out var log) ? log : (Guid?)null)
+            .OfType<Guid>()
+            .ToList();
+        foreach (var log in known is null ? logs.ToArray() : [known.Value])
         {
-            if (!Guid.TryParseExact(name, "N", out var incarnation))
+            logs.Remove(log);
+            if (OpenOrSetAside(log) is not { } store)
                 continue;
-            try
-            {
-                return Open(Path.Combine(folder, name), incarnation);
-            }
-            catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
-            {
-                var aside = Path.Combine(folder, $"aside-{name}");
-                EventualHostLog.HintsLost(logger, aside, damage.Message);
-                storage.Files.Rename(Path.Combine(folder, name), aside);
-                _current = null;
-                storage.Files.SyncDirectory(folder);
-            }
+            foreach (var other in logs)
+                EventualHostLog.SecondHintLog(logger, DirectoryOf(other));
+            return store;
         }
 
         var fresh = nodes.NewId();
-        var directory = Path.Combine(folder, fresh.ToString("N"));
-        storage.Files.CreateDirectory(directory);
-        storage.Files.SyncDirectory(folder);
-        return Open(directory, fresh);
+        storage.Files.CreateDirectory(DirectoryOf(fresh));
+        storage.Files.SyncDirectory(Root);
+        return Open(fresh);
     }
 
-    private HintStore Open(string directory, Guid incarnation)
+    /// <returns>Null if the log was damaged.</returns>
+    private HintStore? OpenOrSetAside(Guid log)
+    {
+        try
+        {
+            return Open(log);
+        }
+        catch (WalCorruptionException damage) when (damage is not UnknownFormatException)
+        {
+            var aside = Path.Combine(Root, $"aside-{log:N}");
+            storage.SetHintLog(null); // first, or a start after a crash would wait for the renamed log
+            EventualHostLog.HintsLost(logger, aside, damage.Message);
+            _current = null;
+            storage.Files.Rename(DirectoryOf(log), aside);
+            storage.Files.SyncDirectory(Root);
+            return null;
+        }
+    }
+
+    private string DirectoryOf(Guid log) => Path.Combine(Root, log.ToString("N"));
+
+    private HintStore Open(Guid log)
     {
         var wal = options.Wal with { NeedsDirectory = true };
-        var settings = new HintStoreOptions(directory, incarnation, wal, options.GroupCommit)
+        var settings = new HintStoreOptions(DirectoryOf(log), log, wal, options.GroupCommit)
         {
             Memory = memory,
             MaxBytes = Math.Min(HintStoreOptions.DefaultMaxBytes, options.MemoryBudgetBytes / 4),
         };
         var store = HintStore.Open(tap(settings), storage.Files, clock, nodes.Scheduler.Schedule);
-        _current = Path.GetFileName(directory);
+        _current = log;
         return store;
     }
 
