@@ -40,6 +40,7 @@ public sealed class LeaderViewTests
             ranges.Requests,
             membership: null!,
             storage: null!,
+            volume: null!,
             memory: null!,
             clocks: null!,
             ranges.Live,

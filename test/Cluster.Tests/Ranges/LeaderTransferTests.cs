@@ -74,6 +74,7 @@ public sealed class LeaderTransferTests
             ranges.Requests,
             membership: null!,
             storage: null!,
+            volume: null!,
             memory: null!,
             clocks: null!,
             ranges.Live,
