@@ -11,6 +11,7 @@ public sealed class ReleaseBackupTests
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
+    [InlineData("f052d72b")]
     public async Task Both_are_whole(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -25,6 +26,7 @@ public sealed class ReleaseBackupTests
     [InlineData("5468e57a")]
     [InlineData("c5bed4e8")]
     [InlineData("6d7058cc")]
+    [InlineData("f052d72b")]
     public async Task Restored_they_answer_as_the_release_did(string release)
     {
         using var archive = new ReleaseArchive($"{release}-backup");
@@ -38,6 +40,8 @@ public sealed class ReleaseBackupTests
             await server.AssertLeaseHoldsItsKeysAsync(Path.GetFileNameWithoutExtension(lease), archive.Text(lease));
         if (release is not ("5468e57a" or "c5bed4e8"))
             await server.AssertIndexGoesOnAsync();
+        if (File.Exists(archive["wide.query"]))
+            await server.AssertWideIndexGoesOnAsync(archive.Text("wide.query"));
 
         await server.SendAsync(HttpMethod.Delete, "/v1/keyspaces/shop?confirm=shop", "");
         await RunAsync(archive, ["restore", "full", "--keyspace", "shop", .. at]);

@@ -8,7 +8,7 @@ public class ReleaseData : IAsyncLifetime
     private ReleaseServer? _server;
 
     public ReleaseData()
-        : this("6d7058cc") { }
+        : this("f052d72b") { }
 
     protected ReleaseData(string release) => (Release, Archive) = (release, new ReleaseArchive(release));
 

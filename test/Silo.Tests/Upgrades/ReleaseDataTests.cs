@@ -100,8 +100,8 @@ public abstract class ReleaseDataTests(ReleaseData data)
         await data.Server.SendAsync(HttpMethod.Post, "/v1/sagas/waits/signals/paid", """{"amount":"1"}""");
         foreach (var saga in new[] { "stuck", "waits", "calls" })
             Assert.Equal("completed", (await GetAsync($"/v1/sagas/{saga}?wait=60s")).GetProperty("status").GetString());
-        Assert.Contains("calls/weigh/do", data.Warehouse.Keys); // the key of the call that was under way
-        Assert.DoesNotContain("stuck/pick/do", data.Warehouse.Keys);
+        Assert.Contains("calls/weigh/do", data.Warehouse.Calls.Keys); // the key of the call that was under way
+        Assert.DoesNotContain("stuck/pick/do", data.Warehouse.Calls.Keys);
     }
 
     private protected async Task<JsonElement> GetAsync(string path) => (await data.ReadAsync(path)).Json();

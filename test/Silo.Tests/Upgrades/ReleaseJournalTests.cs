@@ -9,13 +9,11 @@ public sealed class ReleaseJournalTests
 
     [Theory]
     [InlineData("6d7058cc")]
+    [InlineData("f052d72b")]
     public async Task The_replay_brings_back_what_no_other_file_has(string release)
     {
         using var archive = new ReleaseArchive($"{release}-journal");
-        var holders = Directory
-            .GetFiles(archive["data"], "*", SearchOption.AllDirectories)
-            .Where(path => File.ReadAllText(path).Contains(Value, StringComparison.Ordinal));
-        Assert.Equal(["journal", "journal", "journal"], holders.Select(Path.GetFileName));
+        Assert.Equal(["journal", "journal", "journal"], FilesWith(Value, archive));
 
         await using var server = new ReleaseServer(archive);
         await server.ReadyAsync();
@@ -27,4 +25,27 @@ public sealed class ReleaseJournalTests
             await server.SendAsync(HttpMethod.Put, $"{key}?consistency=all", "today", "text/plain");
         }
     }
+
+    /// <summary>The nodes ran without the directory of a range, which came back after they were killed.</summary>
+    [Theory]
+    [InlineData("f052d72b")]
+    public async Task A_range_gets_back_what_only_its_parked_tails_have(string release)
+    {
+        const string Parked = "only in a parked tail";
+        using var archive = new ReleaseArchive($"{release}-journal");
+        Assert.Equal(["tail", "tail", "tail"], FilesWith(Parked, archive).Select(name => name.Split('-')[0]));
+
+        await using var server = new ReleaseServer(archive);
+        await server.ReadyAsync();
+
+        Assert.Equal(Parked, (await server.ReadAsync("/v1/kv/parked/new")).Body);
+        await server.SendAsync(HttpMethod.Put, "/v1/kv/parked/new?consistency=all", "today", "text/plain");
+        Assert.Empty(Directory.GetFiles(archive["data"], "tail-*", SearchOption.AllDirectories));
+    }
+
+    private static IEnumerable<string> FilesWith(string value, ReleaseArchive archive) =>
+        Directory
+            .GetFiles(archive["data"], "*", SearchOption.AllDirectories)
+            .Where(path => File.ReadAllText(path).Contains(value, StringComparison.Ordinal))
+            .Select(path => Path.GetFileName(path));
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using GrainDb.Silo.Configuration;
 using GrainDb.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -119,12 +120,7 @@ internal sealed class ReleaseServer : IAsyncDisposable
     /// <summary>The index of <c>write_index</c> has its entries, and takes another. An order needs an index.</summary>
     public async Task AssertIndexGoesOnAsync()
     {
-        // A restore builds it anew.
-        using var limit = new CancellationTokenSource(Hanging.Limit);
-        using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        const string Index = "/v1/keyspaces/indexed/indexes/by-total";
-        while ((await ReadAsync(Index)).Json().GetProperty("state").GetString() != "ready")
-            await looks.WaitForNextTickAsync(limit.Token);
+        await UntilReadyAsync("/v1/keyspaces/indexed/indexes/by-total");
 
         await SendAsync(HttpMethod.Put, "/v1/kv/indexed/today", """{"customer":"ada","total":10}""");
         var found = await SendAsync(
@@ -134,6 +130,22 @@ internal sealed class ReleaseServer : IAsyncDisposable
         );
         Assert.Equal(
             ["refund", "late", "today", "large", "changed"],
+            found.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())
+        );
+    }
+
+    /// <summary>The index of <c>write_wide_index</c> finds its field in any case, in old keys and a new one.</summary>
+    public async Task AssertWideIndexGoesOnAsync(string query)
+    {
+        await UntilReadyAsync("/v1/keyspaces/wide/indexes/by-name");
+        var all = JsonNode.Parse(query)!.AsObject();
+        all.Remove("limit");
+
+        await SendAsync(HttpMethod.Put, "/v1/kv/wide/today", """{"nAME":"Alan"}""");
+        var found = await SendAsync(HttpMethod.Post, "/v1/query/wide", all.ToJsonString());
+        Assert.Equal("by-name", found.GetProperty("index").GetString());
+        Assert.Equal(
+            ["other-case", "today", "as-spelled", "shared"],
             found.GetProperty("items").EnumerateArray().Select(item => item.GetProperty("key").GetString())
         );
     }
@@ -175,6 +187,15 @@ internal sealed class ReleaseServer : IAsyncDisposable
         _client.Dispose();
         await _ready.DisposeAsync();
         await _log.DisposeAsync();
+    }
+
+    /// <summary>A restore builds an index anew, and an index of 6d7058cc gains further entries.</summary>
+    private async Task UntilReadyAsync(string index)
+    {
+        using var limit = new CancellationTokenSource(Hanging.Limit);
+        using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        while ((await ReadAsync(index)).Json().GetProperty("state").GetString() != "ready")
+            await looks.WaitForNextTickAsync(limit.Token);
     }
 
     /// <summary>Standard output of the server: <c>graindb ready node=NAME http=URL</c> for each node.</summary>

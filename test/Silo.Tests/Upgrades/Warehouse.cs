@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -19,14 +20,15 @@ internal sealed class Warehouse : IAsyncDisposable
         _application = builder.Build();
         _application.Run(async context =>
         {
-            Keys.Enqueue(context.Request.Headers["Idempotency-Key"].ToString());
+            var body = await context.Request.ReadFromJsonAsync<JsonElement>(context.RequestAborted);
+            Calls[context.Request.Headers["Idempotency-Key"].ToString()] = body;
             await _open.Task.WaitAsync(context.RequestAborted);
             await context.Response.WriteAsJsonAsync(new { done = true }, context.RequestAborted);
         });
     }
 
-    /// <summary>The <c>Idempotency-Key</c> of each call, in order.</summary>
-    public ConcurrentQueue<string> Keys { get; } = new();
+    /// <summary>The body of each call, by its <c>Idempotency-Key</c>.</summary>
+    public ConcurrentDictionary<string, JsonElement> Calls { get; } = new(StringComparer.Ordinal);
 
     public void Open() => _open.TrySetResult();
 

@@ -11,7 +11,8 @@
 #               RELEASE-backup.tar.gz       a full and an incremental backup of that, if the release has backups
 #   membership  RELEASE-membership.tar.gz   four killed nodes in two regions, with the cluster's own membership
 #   regions     RELEASE-regions.tar.gz      an embedded database of three regions, after a forced failover
-#   journal     RELEASE-journal.tar.gz      three killed nodes whose last writes are only in their journals
+#   journal     RELEASE-journal.tar.gz      three killed nodes whose last writes are only in their journals,
+#                                           and from f052d72b on in parked tails
 #
 # In an archive, `answers.jsonl` is what the release answered to reads, and `written-at` when that was. All API keys,
 # certificates and private keys in it were made for it, and protect nothing. Nodes write the name of their host down:
@@ -42,6 +43,9 @@ has_runs() { ! is_first_release && [ "$release" != 5468e57a ]; }
 
 # Indexes, journaled grains and the journal came with 6d7058cc.
 has_indexes() { has_runs && [ "$release" != c5bed4e8 ]; }
+
+# Wide indexes, merged ranges, parked tails and pointers to answers came with f052d72b.
+has_merges() { has_indexes && [ "$release" != 6d7058cc ]; }
 
 # Requests and verbs go to this node from here on.
 ask_node() { export GRAINDB_ENDPOINT=http://127.0.0.1:$((port + $1)); }
@@ -305,6 +309,85 @@ change_indexed_keys() {
     send 204 DELETE /v1/kv/indexed/deleted
 }
 
+# Entries that only a typed query reads, and the cursor of such a query. Leaves the query and its first page in files.
+write_wide_index() {
+    json 201 PUT /v1/keyspaces/wide '{"splitKeys":["m"],"retention":"365d"}'
+    json 201 PUT /v1/kv/wide/as-spelled '{"name":"Bob"}'
+    json 201 PUT /v1/kv/wide/other-case '{"NAME":"ada"}'
+    json 201 PUT /v1/kv/wide/shared '{"Name":"CLEO"}'
+    json 201 PUT /v1/keyspaces/wide/indexes/by-name '{"fields":[{"path":"$.name","as":"caseless"}]}'
+    await answers /v1/keyspaces/wide/indexes/by-name '.state == "ready"'
+    echo '{"limit":1,"orderBy":{"path":"$.name","as":"caseless","read":{"ignoreCase":true}}}' >wide.query
+    json 200 POST /v1/query/wide "$(cat wide.query)"
+    jq -e 'select(.index == "by-name")' answer >wide.page || fail "the query has not used the index"
+    kept+=(/v1/kv/wide)
+}
+
+# The range from h to p stays empty. So it goes when its bounds are older than the retention.
+begin_merge() {
+    json 201 PUT /v1/keyspaces/merged '{"partitions":1,"retention":"1m"}'
+    text 201 PUT /v1/kv/merged/a 'before the empty range'
+    text 201 PUT /v1/kv/merged/z 'after the empty range'
+    split merged h
+    split merged p
+}
+
+write_into_merged_range() {
+    await answers '/v1/ranges?keyspace=merged' '.ranges | length == 2'
+    text 201 PUT /v1/kv/merged/k 'a key that the last range has taken'
+    kept+=(/v1/kv/merged /v1/kv/merged/k)
+    others+=('/v1/ring/locate?keyspace=merged&key=k')
+}
+
+# The catalog remembers the last commit of a deleted keyspace.
+write_deleted_commit() {
+    json 201 PUT /v1/keyspaces/gone '{"splitKeys":["m"]}'
+    json 200 POST /v1/transact '{"writes":[{"put":{"keyspace":"gone","key":"a","value":"1"}},
+        {"put":{"keyspace":"gone","key":"z","value":"1"}}]}'
+    send 204 DELETE '/v1/keyspaces/gone?confirm=gone'
+    grep -rqF deletedcommits data || fail "the catalog has no row deletedcommits"
+}
+
+# Beside a busy key, the range of the first write stores only a pointer to the answer. Leaves the idempotency key,
+# the body and the answer of such a request in files.
+write_answer_pointer() {
+    local attempt=0 writers=() writer
+    json 201 PUT /v1/keyspaces/pointed '{"splitKeys":["m"]}'
+    increments_beside_busy_key a >pointed.request
+    for writer in 1 2 3 4; do
+        increments_beside_busy_key "b$writer" >"writer$writer"
+        (until [ -e pointed.answer ]; do transact_file "writer$writer" >/dev/null; done) &
+        writers+=($!)
+    done
+    until grep -rqF 'answer of ' data; do
+        [ $((++attempt)) -le 200 ] || { touch pointed.answer && fail "no answer was stored at the busy range"; }
+        echo "pointer-$attempt" >pointed.id
+        transact_file pointed.request -f -H "Idempotency-Key: $(cat pointed.id)" >last.answer
+    done
+    mv last.answer pointed.answer
+    wait "${writers[@]}"
+}
+
+increments_beside_busy_key() { # key
+    jq -ncj --arg key "$1" '{writes: [($key, "z") | {increment: {keyspace: "pointed", key: ., by: 1}}]}'
+}
+
+transact_file() { call /v1/transact -H 'Content-Type: application/json' --data-binary "@$1" "${@:2}"; } # file option...
+
+# A saga that waits, and whose next step and undo need what f052d72b added.
+write_saga_with_quoted_path() {
+    json 201 PUT /v1/saga-definitions/labelled/1 '{"steps":[
+        {"name":"pick","service":"warehouse","action":"pick","compensation":"return"},
+        {"name":"label","service":"warehouse","action":"pick","kind":"pivot","waitFor":"paid",
+            "input":{"to":"$.input[\"ship.to\"]"}}]}'
+    local id
+    for id in labelled returned; do
+        json 202 POST /v1/sagas "{\"id\":\"$id\",\"definition\":\"labelled\",\"input\":{\"ship.to\":\"Ada\"}}"
+        await_saga $id waiting
+        others+=("/v1/sagas/$id" "/v1/sagas/$id/history")
+    done
+}
+
 everything() {
     # Reads that a restored backup answers alike, and the others.
     local kept=(
@@ -339,6 +422,7 @@ everything() {
     for number in 1 2 3; do await_ready "node$number" 1; done
     ask_node 1
 
+    if has_merges; then begin_merge; fi
     write_keys
     write_sagas
     if has_indexes; then write_index; fi
@@ -353,6 +437,13 @@ everything() {
         write_runs
     fi
     if has_indexes; then write_events; fi
+    if has_merges; then
+        write_wide_index
+        write_deleted_commit
+        write_answer_pointer
+        write_saga_with_quoted_path
+        write_into_merged_range
+    fi
     json 202 POST /v1/admin/checkpoint ''
 
     # After the checkpoints, in the logs alone.
@@ -382,7 +473,7 @@ everything() {
     if ! is_first_release; then
         "$graindb" backup --to incremental --since full
         note answers.jsonl "${kept[@]}"
-        pack -backup answers.jsonl full.jsonl backups ./*.lease
+        pack -backup answers.jsonl full.jsonl backups ./*.lease ./*.query
     else
         note answers.jsonl "${kept[@]}"
     fi
@@ -403,7 +494,7 @@ everything() {
     done
     sleep 2
     end KILL node1 node2
-    pack '' answers.jsonl ./*.key ./*.lease ./*.ended data
+    pack '' answers.jsonl ./*.key ./*.lease ./*.ended ./*.query ./*.page ./pointed.* data
 }
 
 membership() {
@@ -481,13 +572,54 @@ regions() {
     pack -regions answers.jsonl --exclude=data/cluster data
 }
 
-journal() {
-    local keyspace value='only in the journal'
+start_embedded() {
     start embedded --http "http://127.0.0.1:$port"
     await_ready embedded 3
+}
+
+# The eventual replica of node3 gets a later actor.
+lose_journal() {
+    text 201 PUT '/v1/kv/eventual/earlier?consistency=all' 'before a journal was lost'
+    end KILL embedded
+    rm data/node3/journal
+    start_embedded
+    await call '/v1/kv/eventual/earlier?consistency=all' -f
+    await call /health/may-stop -f
+    grep -qF laterActors data/node3/manifest.json || fail "node3 has no later actor"
+}
+
+# All nodes start without the directory of a range whose last write is in their journals, and so park its tail.
+park_tails() {
+    local node
+    json 201 PUT /v1/keyspaces/parked '{"partitions":1,"retention":"365d"}'
+    parked=$(call '/v1/ring/locate?keyspace=parked&key=new' | jq .range)
+    text 201 PUT '/v1/kv/parked/first?consistency=all' 'a first batch goes to its own file'
+    text 201 PUT '/v1/kv/parked/new?consistency=all' 'only in a parked tail'
+    note answers.jsonl /v1/kv/parked/{first,new}
+    end KILL embedded
+    for node in node{1,2,3}; do mv "data/$node/ranges/$parked" "$node.away"; done
+    start_embedded
+}
+
+return_parked_range() {
+    local node
+    for node in node{1,2,3}; do
+        mv -T "$node.away" "data/$node/ranges/$parked"
+        [ "$(grep -rlF 'only in a parked tail' "data/$node")" = "data/$node/tail-$parked" ] ||
+            fail "a lap ended before the tail was parked; run this again"
+    done
+}
+
+journal() {
+    local keyspace parked value='only in the journal'
+    start_embedded
     ask_node 0
     json 201 PUT /v1/keyspaces/strong '{"partitions":1,"retention":"365d"}'
     json 201 PUT /v1/keyspaces/eventual '{"family":"eventual","partitions":1}'
+    if has_merges; then
+        lose_journal
+        park_tails
+    fi
     for keyspace in strong eventual; do
         text 201 PUT "/v1/kv/$keyspace/first?consistency=all" 'a first batch goes to its own file'
         text 201 PUT "/v1/kv/$keyspace/deleted?consistency=all" 'until the next lap'
@@ -501,6 +633,7 @@ journal() {
     note answers.jsonl /v1/kv/{strong,eventual}/{first,new,deleted}
     end KILL embedded
     ! grep -rlF --exclude=journal "$value" data || fail "a lap ended before the kill; run this again"
+    if has_merges; then return_parked_range; fi
     pack -journal answers.jsonl --exclude=data/cluster data
 }
 
