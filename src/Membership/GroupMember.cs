@@ -83,7 +83,10 @@ internal sealed class GroupMember : IAsyncDisposable
         _seedClient = ClusterClient.Of(Trust, () => _certificate);
         _transport = new GroupTransport(_client, _addresses);
         _port = new ClusterPort(Trust, () => _certificate, ShutOut, logging);
-        Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, options.DeadAfter, time, _logger);
+        Replica = new GroupReplica(self.Node, Directory, _addresses, _transport, options.DeadAfter, time, _logger)
+        {
+            Ends = new(() => ReplicaManifest.IsRaisedIn(Directory.Files, options.NodeDirectory)),
+        };
         Link = new LeaderLink(NewHeartbeat, options.Join, _addresses, ShutOut, _client, _seedClient, time, _logger);
         Regions = new OtherRegions(
             NewHeartbeat,

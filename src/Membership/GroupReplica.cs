@@ -36,6 +36,10 @@ internal sealed class GroupReplica(
     private TimeBudget _untilOpen = new(time, TimeSpan.Zero);
     private TimeBudget _untilCompact = new(time, CompactInterval);
     private bool _expectsDirectory;
+    private Task _syncingEnd = Task.CompletedTask;
+
+    /// <summary>Syncs the slot that says where its log ends. Without it the log creates none.</summary>
+    public LogEnds? Ends { get; init; }
 
     /// <summary>Null while its files cannot be used.</summary>
     public ReplicatedValue? Value => _value;
@@ -89,6 +93,8 @@ internal sealed class GroupReplica(
         }
 
         _leader?.Tick(stateOf);
+        if (Ends is { IsWaiting: true } && _syncingEnd.IsCompleted)
+            _syncingEnd = Task.Run(Ends.Sync); // a slow disk must not delay the ticks
         if (_untilCompact.IsOver)
         {
             _untilCompact = new TimeBudget(time, CompactInterval);
@@ -180,6 +186,7 @@ internal sealed class GroupReplica(
             )
             {
                 NeedsDirectory = true,
+                Ends = Ends,
             },
             directory.Files,
             transport

@@ -2,6 +2,7 @@ using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Simulation.Cluster;
 using GrainDb.Simulation.Core;
+using GrainDb.Simulation.Eventual;
 
 namespace GrainDb.Simulation.Tests;
 
@@ -9,8 +10,8 @@ namespace GrainDb.Simulation.Tests;
 public sealed class BrokenStorageTests
 {
     [Theory]
-    [InlineData(nameof(StorageFaults.OpenMissingAsEmpty), 1, "votes although it has forgotten")]
-    [InlineData(nameof(StorageFaults.RenameBeforeSync), 2, "a node does not start")]
+    [InlineData(nameof(StorageFaults.OpenMissingAsEmpty), 92, "votes although it has forgotten")]
+    [InlineData(nameof(StorageFaults.RenameBeforeSync), 3, "a node does not start")]
     public void An_error_breaks_its_property(string error, int seed, string property)
     {
         using var made = DeliberateErrors.Make(typeof(StorageFaults), error);
@@ -32,7 +33,7 @@ public sealed class BrokenStorageTests
             Volumes = true,
             Scenario = Scenario.None,
         }.Plain();
-        SeedSearch.Notices(Error, knownSeed: 162, seed =>
+        SeedSearch.Notices(Error, knownSeed: 16, seed =>
             Run.One(seed, options, Trace.None)
                 .Violations.Any(broken => broken.Contains("two records were applied", StringComparison.Ordinal))
         );
@@ -50,6 +51,36 @@ public sealed class BrokenStorageTests
             Scenario = Scenario.None,
         }.Plain();
         SeedSearch.Notices(Error, knownSeed: 1, seed => Run.One(seed, options, Trace.None).Violations.Count > 0);
+    }
+
+    [Theory]
+    [InlineData(nameof(JournalFaults.TrustShortSegment), 9, "has silently lost records")]
+    [InlineData(nameof(JournalFaults.SlotBeforeFlush), 32, "durable")]
+    public void Crashes_and_spoiled_blocks_notice_an_error_of_the_slots(string error, int seed, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), error);
+        var options = new RunOptions
+        {
+            Transactions = false,
+            Volumes = error == nameof(JournalFaults.TrustShortSegment),
+            Scenario = Scenario.None,
+        }.Plain();
+        SeedSearch.Notices(error, seed, each =>
+            Run.One(each, options, Trace.None)
+                .Violations.Any(broken => broken.Contains(property, StringComparison.Ordinal))
+        );
+    }
+
+    [LongFact]
+    public void A_spoiled_block_notices_an_eventual_replica_that_trusts_its_short_log()
+    {
+        const string Error = nameof(JournalFaults.TrustShortSegment);
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), Error);
+        SeedSearch.Notices(Error, knownSeed: 30, seed =>
+            EventualRun
+                .One(seed, EventualScenario.None, policy: null, Trace.None)
+                .Violations.Any(broken => broken.Contains("has silently lost records", StringComparison.Ordinal))
+        );
     }
 
     /// <summary>Two of three new replicas of a split meet a file in use.</summary>

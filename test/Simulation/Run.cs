@@ -123,7 +123,11 @@ internal static class Run
         _ = new Splitter(cluster, troubles);
         _ = new Rebalancer(cluster, troubles);
         if (profile.HasAbsences)
+        {
             _ = new VolumeTroubles(cluster);
+            new SpoiledBlocks(cluster).Next();
+        }
+
         if (
             profile.Scenario == Scenario.None
             && (options.Deactivations ?? world.NewRandom("deactivations").Next(4) == 0)

@@ -42,7 +42,7 @@ public static class Usage
 
               graindb migrate-membership --node NAME [--data DIR] [--region NAME]
                                         change a stopped database over to its own membership
-              graindb recover --node NAME [--data DIR] [--region NAME] --lost NODES [--confirm PLAN]
+              graindb recover --node NAME [--data DIR] [--region NAME] [--lost NODES] [--confirm PLAN]
                                         recover a catalog that has lost its majority, on a stopped node
               graindb --help | --version
 

@@ -1,5 +1,6 @@
 using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Replication;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Clocks;
 using GrainDb.Simulation.Core;
@@ -209,6 +210,7 @@ internal sealed class Machine
     private FaultyFileSystem WithFaults(FaultyFileSystem disk)
     {
         disk.Faults = operation => IsUp ? FaultOf(operation) : DiskFault.None;
+        disk.TakesSlots = () => Absence is null && disk.FreeBytes(RangesDirectory) >= EndSlot.Bytes;
         disk.ForeignUseOf = _ => ForeignReader.NextUse();
         disk.ReplacesOpenFiles = !_cluster.Profile.IsWindows;
         disk.CapacityBytes = _cluster.DiskBytes;

@@ -69,7 +69,7 @@ internal static class Commands
           --regions          three regions with readers, delays and cuts between them; no scenario, joins or drains
           --tiny-memory      in every run that follows no scenario nodes get tiny memory budgets
           --on-disk          in every run nodes flush to tiny sorted runs; --in-memory: in none. Variants: RunFaults
-          --volumes          in every run data directories go away and come back; no scenario. Variants: JournalFaults
+          --volumes          in every run volumes go away, and blocks are spoiled; no scenario. Variants: JournalFaults
           --deactivations    in every run nodes end leaderships and unload replicas at random; no scenario
           --windows          in every run disks refuse to rename and delete files in use; --no-windows: in none
         """;
@@ -174,7 +174,7 @@ internal static class Commands
                     typeof(ReplicationFaults),
                     typeof(StorageFaults),
                 ]
-            : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults)]
+            : isEventual ? [typeof(EventualFaults), typeof(IdempotencyFaults), typeof(JournalFaults)]
             :
             [
                 typeof(ReplicationFaults),

@@ -1,4 +1,5 @@
 using GrainDb.Engine.Wal;
+using GrainDb.Engine.Wal.Journals;
 
 namespace GrainDb.Simulation.Disks;
 
@@ -19,6 +20,9 @@ public sealed class FaultyFileSystem : IWalFileSystem
     private readonly MemoryDirectory _root;
     private readonly HashSet<string> _locked = [];
     private readonly Dictionary<MemoryInode, int> _handles = [];
+
+    // Each flush looks for the owner's mark, and the simulator's own garbage must not hide that of the product.
+    private readonly Dictionary<string, string[]> _partsOfPath = new(StringComparer.Ordinal);
     private MemoryInode? _late; // what a deliberate error acknowledged: durable when anything else happens
 
     public FaultyFileSystem()
@@ -31,6 +35,9 @@ public sealed class FaultyFileSystem : IWalFileSystem
 
     /// <summary>Asked before a file is renamed, replaced or deleted: whether another program has it open.</summary>
     public Func<string, ForeignUse> ForeignUseOf { get; set; } = _ => ForeignUse.None;
+
+    /// <summary>Asked at each sync: whether the disk would take a slot now. See <see cref="Flush.IsKnown"/>.</summary>
+    public Func<bool> TakesSlots { get; set; } = () => true;
 
     /// <summary>How the error for a missing path begins.</summary>
     public string NotFound { get; init; } = "there is no";
@@ -86,6 +93,23 @@ public sealed class FaultyFileSystem : IWalFileSystem
         lock (_gate)
             File(path).FlipBit(offset, bit);
     }
+
+    /// <summary>Overwrites bytes at rest with zeros.</summary>
+    public void Zero(string path, int start, int end)
+    {
+        lock (_gate)
+            File(path).Zero(start, end);
+    }
+
+    public Flush LastFlushOf(string path)
+    {
+        lock (_gate)
+            return File(path).LastFlush;
+    }
+
+    /// <summary>Whether a file says where a log or the journal ends.</summary>
+    public static bool IsSlot(string path) =>
+        Path.GetFileName(path.AsSpan()) is WalFileNames.End or Journal.FileName + JournalEnd.Suffix;
 
     /// <summary>A copy of a file's bytes.</summary>
     public byte[] ReadAll(string path)
@@ -273,10 +297,10 @@ public sealed class FaultyFileSystem : IWalFileSystem
                 throw;
             }
 
-            if (isLate)
+            if (isLate && !IsSlot(path))
                 _late = inode;
             else
-                inode.Sync();
+                inode.Sync(TakesSlots());
         }
     }
 
@@ -330,6 +354,8 @@ public sealed class FaultyFileSystem : IWalFileSystem
                 break;
         }
 
+        if (IsSlot(path))
+            return; // it follows each flush at once, and so would hide the error
         _late?.Sync();
         _late = null;
     }
@@ -353,7 +379,9 @@ public sealed class FaultyFileSystem : IWalFileSystem
     {
         ThrowIfCrashed();
         object? node = _root;
-        foreach (var part in path.Split(Separators, StringSplitOptions.RemoveEmptyEntries))
+        if (!_partsOfPath.TryGetValue(path, out var parts))
+            _partsOfPath[path] = parts = path.Split(Separators, StringSplitOptions.RemoveEmptyEntries);
+        foreach (var part in parts)
             node = node is MemoryDirectory directory && directory.Names.TryGetValue(part, out var child) ? child : null;
         return node;
     }

@@ -13,6 +13,9 @@ internal sealed class MemoryInode
 
     public ReadOnlySpan<byte> Bytes => _seen.Bytes;
 
+    /// <summary>The last sync that had anything to write.</summary>
+    public Flush LastFlush { get; private set; }
+
     public void Write(int offset, ReadOnlySpan<byte> bytes)
     {
         _seen.Write(offset, bytes);
@@ -25,15 +28,23 @@ internal sealed class MemoryInode
         _unsynced.Add(new(length, null));
     }
 
-    public void Sync()
+    public void Sync(bool isKnown = false)
     {
+        var (start, end) = (int.MaxValue, 0);
         var dropped = _unsynced.FindAll(c => c.Dropped);
-        foreach (var change in _unsynced.Where(c => !c.Dropped))
+        foreach (var change in _unsynced)
         {
+            if (change.Dropped)
+                continue;
             change.Apply(_durable);
-            dropped.ForEach(change.Overwrite);
+            foreach (var earlier in dropped)
+                change.Overwrite(earlier);
+            if (change.Bytes is { } written)
+                (start, end) = (Math.Min(start, change.Position), Math.Max(end, change.Position + written.Length));
         }
 
+        if (start < end)
+            LastFlush = new(start, end, isKnown);
         _unsynced.RemoveAll(c => !c.Dropped);
     }
 
@@ -45,6 +56,12 @@ internal sealed class MemoryInode
         _seen.Bytes[offset] ^= (byte)(1 << bit);
         if (offset < _durable.Length)
             _durable.Bytes[offset] ^= (byte)(1 << bit);
+    }
+
+    public void Zero(int start, int end)
+    {
+        _seen.Bytes[start..end].Clear();
+        _durable.Bytes[Math.Min(start, _durable.Length)..Math.Min(end, _durable.Length)].Clear();
     }
 
     public MemoryInode AfterPowerLoss(CrashOutcome outcome)
@@ -72,7 +89,12 @@ internal sealed class MemoryInode
             }
         }
 
-        return new() { _seen = content.Copy(), _durable = content };
+        return new()
+        {
+            _seen = content.Copy(),
+            _durable = content,
+            LastFlush = LastFlush with { IsKnown = false },
+        };
     }
 
     private sealed record Change(int Position, byte[]? Bytes)

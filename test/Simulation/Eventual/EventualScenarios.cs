@@ -16,6 +16,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
 {
     private readonly EventualProfile _profile = cluster.Profile.Eventual!;
     private readonly Random _random = cluster.World.NewRandom("course");
+    private readonly SpoiledBlocks _blocks = new(cluster);
 
     public int LostDisks { get; private set; }
 
@@ -215,7 +216,7 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
         node.Start();
     }
 
-    /// <summary>A node loses its whole disk, or only its journal.</summary>
+    /// <summary>A node loses its whole disk, or only its journal, or a block of a file.</summary>
     private void LoseDisk(string name)
     {
         if (!MayLoseDisk)
@@ -226,9 +227,15 @@ internal sealed class EventualScenarios(SimulatedCluster cluster, EventualKeyspa
             LostDisks++;
             node.Wipe();
         }
+        else if (_profile.Scenario == EventualScenario.None && node.IsUp && _random.Next(3) > 0)
+        {
+            LostJournals++;
+            _blocks.CrashAndSpoil(node, spared: RangeId.Meta);
+        }
         else
         {
             LostJournals++;
+            node.HadDamage = true;
             node.LosePower();
             node.Disk.Delete(Path.Combine(node.Settings.DataDirectory, Journal.FileName));
         }

@@ -12,6 +12,8 @@ namespace GrainDb.Simulation.Hosting;
 /// </summary>
 internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogger, ILoggerFactory
 {
+    private const int JournalLost = 1060;
+    private const int LogShort = 1066;
     private const int BrokenReplica = 1300;
     private const int BrokenPartition = 2100;
     private const int PartitionNotOpened = 2101;
@@ -55,6 +57,7 @@ internal sealed class NodeLog(Machine machine, SimulatedProcess process) : ILogg
         machine.Logged.Add(eventId.Id);
         var isExplained = eventId.Id switch
         {
+            JournalLost or LogShort => machine.HadDamage, // no crash alone may cost a vote
             BrokenReplica or BrokenPartition or DamagedRun => IsExplained(formatter(state, exception)),
             PartitionNotOpened => machine.HadDiskError || Names(formatter(state, exception), "memory"),
             NotReaped => !Names(formatter(state, exception), "Exception:"), // the reaper passes it on as text

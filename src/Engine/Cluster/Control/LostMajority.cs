@@ -35,7 +35,7 @@ internal static class LostMajority
             : left > 0 ? "`graindb recover` goes on from what is left, which consistency=eventual reads"
             : Array.Exists(range.Replicas, HasOlderRecords)
                 ? "`graindb recover` goes on from what these replicas have, and its preview says how much that is. "
-                    + "After a damaged or missing journal, the range keeps all but its last writes"
+                    + "After damage to the journal or to the end of a log, the range keeps all but its last writes"
             : "`graindb recover` lets the range begin empty; or restore a backup under another name";
         return $"range {range.Id} of keyspace '{range.Keyspace}' has {left} of its {range.Replicas.Length} voters, "
             + $"and needs {(range.Replicas.Length / 2) + 1}: {string.Join(", ", lost)}. "

@@ -75,6 +75,7 @@ public sealed class ReplicatedValue : IAsyncDisposable
                 Wal with
                 {
                     NeedsDirectory = options.NeedsDirectory,
+                    Ends = options.Ends,
                 },
                 GroupCommitOptions.Default,
                 initial

@@ -30,4 +30,7 @@ public sealed record ReplicatedValueOptions(
 
     /// <inheritdoc cref="Wal.WalOptions.NeedsDirectory"/>
     internal bool NeedsDirectory { get; init; }
+
+    /// <inheritdoc cref="Wal.WalOptions.Ends"/>
+    internal Wal.LogEnds? Ends { get; init; }
 }

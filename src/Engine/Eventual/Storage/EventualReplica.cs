@@ -472,15 +472,19 @@ public sealed partial class EventualReplica : ILoggedReplica, IDisposable
             }
         }
 
+        var standingAt = Lsn.Zero;
         foreach (var record in _log.ReplayFrom(_applied.Next))
         {
             _log.NoteStateBytes(_store.Bytes);
             Replay(record);
+            if (record.Type == EventualRecordType.Standing)
+                standingAt = record.Lsn;
             _applied = record.Lsn;
             MakeRoom();
             found = true;
         }
 
+        _log.MarkVital(standingAt); // the slot may have been torn, or an earlier release wrote the record
         _clock.Restore(_log.LastTimestamp);
         if (Options.HasForgotten && !EventualFaults.TrustShortLog)
             WriteStanding(_standing with { NeedsRepair = true, RequestsSince = _clock.Now() });

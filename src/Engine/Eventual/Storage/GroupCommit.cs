@@ -16,7 +16,7 @@ internal interface IRecordBatch : IDisposable
     /// <summary>Whether further work should wait for the next batch.</summary>
     bool IsFull => Records.Bytes.Length >= FullBytes;
 
-    /// <summary>Whether the batch, and all before it, must outlive a loss of the journal.</summary>
+    /// <summary>Whether the batch, and all before it, must outlive a loss of the journal or of the log's end.</summary>
     bool NeedsOwnFile => false;
 }
 
@@ -300,6 +300,8 @@ internal sealed class GroupCommit<TBatch> : ITurnTaker
                     batch.Records,
                     mayUseReserve: _taken is [_, ..] && _taken.TrueForAll(each => each.GivesRoomBack)
                 );
+            if (batch.NeedsOwnFile)
+                _log.MarkVital(batch.Records.Last);
             _show(batch);
             return null;
         }

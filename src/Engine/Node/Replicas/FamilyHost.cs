@@ -123,10 +123,10 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
             ? slot is { Life.IsRetired: false, Lock.IsTaken: false }
                 && (
                     slot.Life.AwaitsDisk
-                    || (entry.HasParkedTail && slot.Life.State == LifeState.Idle)
+                    || (slot.Life.State == LifeState.Idle && Storage.MayLackRecords(entry))
                     || slot.Logged is { HasDiskFailed: true }
                 )
-            : entry.HasParkedTail;
+            : Storage.MayLackRecords(entry);
 
     public abstract Task OpenAsync(RangeId range, Guid replica);
 

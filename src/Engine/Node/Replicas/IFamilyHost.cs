@@ -34,7 +34,10 @@ internal interface IFamilyHost
     /// <summary>The range is gone for good: deletes everything of it.</summary>
     Task ForgetRangeAsync(RangeId range);
 
-    /// <summary>Whether a failed or missing disk keeps the replica out of service, and nobody opens it now.</summary>
+    /// <summary>
+    /// Whether a failed or missing disk keeps the replica out of service or may have cost it records, and nobody opens
+    /// it now.
+    /// </summary>
     bool AwaitsDisk(RangeId range, ReplicaManifest.Entry entry);
 
     /// <summary>Opens the replica if its life allows that now, as a request for it does.</summary>

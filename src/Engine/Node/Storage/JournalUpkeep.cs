@@ -5,7 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace GrainDb.Engine.Storage;
 
-/// <summary>Starts the node's journal, also after it was emptied, and ends its laps in time.</summary>
+/// <summary>
+/// Starts the node's journal, also after it was emptied, and ends its laps in time. It also syncs the slots that say
+/// where the journal and the logs end, so that no request waits for those.
+/// </summary>
 internal sealed class JournalUpkeep(
     NodeStorage storage,
     WriteTurns turns,
@@ -39,6 +42,8 @@ internal sealed class JournalUpkeep(
     private void Keep()
     {
         var journal = turns.Journal;
+        journal.SyncEnd();
+        storage.LogEnds.Sync();
         _hasDeletions |= storage.TakeDeletions();
         if (_hasDeletions || !journal.IsOpen)
             Restart(journal);

@@ -16,7 +16,7 @@ internal static partial class NodeStorageLog
     [LoggerMessage(
         1002,
         LogLevel.Warning,
-        "range {Range}: removed {Bytes} bytes of an unfinished batch from the end of the log"
+        "range {Range}: removed {Bytes} bytes of an incomplete batch from the end of the log"
     )]
     public static partial void TornTail(ILogger logger, RangeId range, long bytes);
 
@@ -52,6 +52,14 @@ internal static partial class NodeStorageLog
             + "for a strong range that has none, run `graindb recover`"
     )]
     public static partial void JournalLost(ILogger logger, string damage, int replicas);
+
+    [LoggerMessage(
+        1066,
+        LogLevel.Error,
+        "range {Range}: {Damage}. The replica keeps the rest, and other replicas restore it; "
+            + "for a strong range that has none, run `graindb recover`"
+    )]
+    public static partial void LogShort(ILogger logger, RangeId range, string damage);
 
     [LoggerMessage(1061, LogLevel.Warning, "the journal is not empty, so the next start replays it: {Reason}")]
     public static partial void JournalNotEmptied(ILogger logger, string reason);

@@ -23,6 +23,9 @@ internal sealed class NodeStorage
     public const string RangesName = "ranges";
 
     private readonly Lock _manifestLock = new();
+
+    // The replicas whose logs looked short at the start, until they have been opened. Guarded by the manifest's lock.
+    private readonly HashSet<Guid> _short = [];
     private readonly INodeSettings _node;
     private readonly ILogger<NodeStorage> _logger;
     private readonly Func<Guid> _newId;
@@ -61,6 +64,7 @@ internal sealed class NodeStorage
         );
         Files = new ReservingFileSystem(new AnchoredFileSystem(files, Ownership), Room);
         Journal = new(Files, JournalPath, journal, tail => Tails.Park(tail));
+        LogEnds = new(() => _manifest is { IsRaised: true });
     }
 
     public DirectoryOwnership Ownership { get; }
@@ -68,6 +72,8 @@ internal sealed class NodeStorage
     public IWalFileSystem Files { get; }
 
     public Journal Journal { get; }
+
+    public LogEnds LogEnds { get; }
 
     public DiskRoom Room { get; }
 
@@ -181,6 +187,16 @@ internal sealed class NodeStorage
     {
         lock (_manifestLock)
             return Manifest.Find(range);
+    }
+
+    /// <summary>
+    /// Whether a replica's log may lack records. It is then opened although nobody needs it, because an idle replica
+    /// passes for a sound one.
+    /// </summary>
+    public bool MayLackRecords(ReplicaManifest.Entry entry)
+    {
+        lock (_manifestLock)
+            return entry.HasParkedTail || entry.HasForgotten || _short.Contains(entry.Id);
     }
 
     /// <summary>The ranges of which this node has or had a replica.</summary>
@@ -358,6 +374,12 @@ internal sealed class NodeStorage
             foreach (var (range, replica) in _manifest.PartlyRemoved)
                 FinishRemoval(range, replica);
             new JournalReplay(Files, _node.DataDirectory, _manifest, _tails, _logger).Run();
+            foreach (var (range, entry) in _manifest.Replicas)
+            {
+                if (entry.IsOpened && _tails.LooksShort(new(range), entry.Id))
+                    _short.Add(entry.Id);
+            }
+
             CreateMetaReplica();
         }
         catch (Exception exception)
@@ -471,6 +493,25 @@ internal sealed class NodeStorage
     )
         where T : IDisposable
     {
+        try
+        {
+            return OpenListed(range, isEventual, open, recoveryOf);
+        }
+        catch (ShortLogException loss) when (FindReplica(range) is { } entry)
+        {
+            Tails.AcceptLoss(range, entry.Id, loss);
+            return OpenListed(range, isEventual, open, recoveryOf);
+        }
+    }
+
+    private T OpenListed<T>(
+        RangeId range,
+        bool isEventual,
+        Func<ReplicaManifest.Entry, T> open,
+        Func<T, WalRecovery> recoveryOf
+    )
+        where T : IDisposable
+    {
         var directory = DirectoryOf(range);
         var entry = FindReplica(range) ?? throw new IOException($"this node has no replica of range {range}");
         if (IsRetired(range, entry.Id))
@@ -491,6 +532,7 @@ internal sealed class NodeStorage
             lock (_manifestLock)
             {
                 Manifest.MarkOpened(range, entry.Id);
+                _short.Remove(entry.Id);
                 if (entry.HasForgotten)
                     Manifest.Change([range], _ => entry with { HasForgotten = false });
             }

@@ -70,8 +70,8 @@ internal sealed class ReplicaManifest
         public bool HasHardState { get; init; }
 
         /// <summary>
-        /// Whether it may have lost records with the journal. Its next opening takes the vote of a strong replica, and
-        /// gives an eventual one a new actor.
+        /// Whether it may have lost records with the journal, or at the end of its log. Its next opening takes the vote
+        /// of a strong replica, and gives an eventual one a new actor.
         /// </summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasForgotten { get; init; }
@@ -140,6 +140,25 @@ internal sealed class ReplicaManifest
             when (exception is IOException or UnauthorizedAccessException or WalCorruptionException)
         {
             // The node's storage meets it again, and reports it.
+        }
+    }
+
+    /// <summary>Whether earlier releases refuse a directory; false if that cannot be told.</summary>
+    public static bool IsRaisedIn(IWalFileSystem files, string directory)
+    {
+        try
+        {
+            return Load(files, directory).IsRaised;
+        }
+        catch (Exception exception)
+            when (exception
+                    is IOException
+                        or UnauthorizedAccessException
+                        or WalCorruptionException
+                        or NodeStartException
+            )
+        {
+            return false;
         }
     }
 

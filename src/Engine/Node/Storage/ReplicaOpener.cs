@@ -109,6 +109,7 @@ internal sealed class ReplicaOpener(
             options.Wal with
             {
                 NeedsDirectory = true,
+                Ends = storage.LogEnds,
             },
             options.GroupCommit
         )
@@ -129,6 +130,7 @@ internal sealed class ReplicaOpener(
             options.Wal with
             {
                 NeedsDirectory = true,
+                Ends = storage.LogEnds,
             },
             options.GroupCommit,
             entry.Initial

@@ -93,12 +93,30 @@ internal sealed class Tails(
     {
         if (!files.FileExists(PathOf(range)))
             return;
-        var first = $"{PathOf(range)}.aside-{replica:N}";
-        var aside = first;
-        for (var number = 2; files.FileExists(aside); number++)
-            aside = $"{first}-{number}";
-        files.Rename(PathOf(range), aside);
+        files.Rename(PathOf(range), FreeAsidePath(range, replica));
         files.SyncDirectory(node);
+    }
+
+    /// <summary>
+    /// Lets a log that has lost its last records open with the rest. The manifest notes the loss before the slot stops
+    /// proving it. The opening cuts the damaged bytes off, so a copy of them stays until an operator deletes it.
+    /// </summary>
+    /// <exception cref="IOException">The call may be repeated.</exception>
+    public void AcceptLoss(RangeId range, Guid replica, ShortLogException loss)
+    {
+        var directory = Path.GetDirectoryName(loss.File)!;
+        var damaged = new SegmentFiles(files, directory, WalOptions.Default).Read(
+            Path.GetFileName(loss.File),
+            (bytes, _) => bytes.Span[(int)loss.Offset..].TrimEnd((byte)0).ToArray()
+        );
+        if (damaged.Length > 0)
+            DurableFile.Replace(files, FreeAsidePath(range, replica), damaged);
+        lock (manifestLock)
+            manifest.Change([range], entry => entry with { HasForgotten = true });
+        NodeStorageLog.LogShort(logger, range, loss.Message);
+        var end = new LogEnd(files, directory, replica, ends: null);
+        end.Load(isDirectorySynced: false);
+        end.Lower(loss.LastLsn);
     }
 
     /// <summary>Deletes a tail that no replica needs.</summary>
@@ -123,6 +141,24 @@ internal sealed class Tails(
         catch (IOException)
         {
             return false;
+        }
+    }
+
+    /// <summary>
+    /// Whether a log that was not closed ends before what its slot claims. It only reads, so the opening decides.
+    /// </summary>
+    public bool LooksShort(RangeId range, Guid replica)
+    {
+        try
+        {
+            var directory = DirectoryOf(range);
+            var claim = LogEnd.Decode(EndSlot.ReadBytes(files, LogEnd.PathIn(directory)), replica);
+            return claim is { IsClosed: false, Last.Value: > 0 }
+                && (ScanLast(range) is not { } last || claim.FindLoss(directory, last) is not null);
+        }
+        catch (IOException)
+        {
+            return false; // whoever needs the replica meets the error again, and reports it
         }
     }
 
@@ -159,8 +195,15 @@ internal sealed class Tails(
         using var records = tail.ToBatch();
 
         // A damaged journal may have lost the mark that made this tail void. So the tail must overwrite nothing.
-        return (owner.HasForgotten && !place.IsEndOf(last, records))
-            || place.TryWrite(files, DirectoryOf(place.Range), records);
+        if (owner.HasForgotten && !place.IsEndOf(last, records))
+            return true;
+        if (!place.TryWrite(files, DirectoryOf(place.Range), records))
+            return false;
+
+        // The segment is about to have the only copy, and an idle replica may not be opened for a long time.
+        if (last.Header.FirstLsn == place.Segment)
+            LogEnd.RaiseClosed(files, DirectoryOf(place.Range), place.Replica, records.Last, manifest.IsRaised);
+        return true;
     }
 
     /// <returns>Null if the log has no readable last segment.</returns>
@@ -186,6 +229,15 @@ internal sealed class Tails(
             return manifest.Find(range) is { IsOpened: true } entry && !manifest.IsRemoved(range, replica)
                 ? entry
                 : null;
+    }
+
+    private string FreeAsidePath(RangeId range, Guid replica)
+    {
+        var first = $"{PathOf(range)}.aside-{replica:N}";
+        var aside = first;
+        for (var number = 2; files.FileExists(aside); number++)
+            aside = $"{first}-{number}";
+        return aside;
     }
 
     private string PathOf(RangeId range) => JournalTail.ParkedPath(node, range);

@@ -160,7 +160,7 @@ internal sealed class NodeHints(
 
     private HintStore Open(Guid log)
     {
-        var wal = options.Wal with { NeedsDirectory = true };
+        var wal = options.Wal with { NeedsDirectory = true, Ends = storage.LogEnds };
         var settings = new HintStoreOptions(DirectoryOf(log), log, wal, options.GroupCommit)
         {
             Memory = memory,

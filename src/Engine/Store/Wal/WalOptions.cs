@@ -39,6 +39,9 @@ public sealed record WalOptions
     /// <summary>The owner creates the directory. So a missing one is away, and no empty log replaces it.</summary>
     internal bool NeedsDirectory { get; init; }
 
+    /// <summary>Syncs the log's <see cref="LogEnd"/>. Without it the log creates none.</summary>
+    internal LogEnds? Ends { get; init; }
+
     /// <summary>Whether the files are worth writing anew after a state of a size has lost some of its bytes.</summary>
     internal bool IsWorthShrinking(long stateBytes, long lostBytes) =>
         lostBytes > Math.Max(stateBytes - lostBytes, MinShrunkBytes);

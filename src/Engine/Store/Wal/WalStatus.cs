@@ -22,7 +22,7 @@ public enum WalStatus
 /// <param name="Segments">Number of segments.</param>
 /// <param name="Records">Number of records.</param>
 /// <param name="TornBytes">
-/// Bytes of an unfinished append that were removed. It was never acknowledged. Normally 0.
+/// Bytes after the last sound batch that were removed, as an append leaves them that a crash interrupts. Normally 0.
 /// </param>
 /// <param name="TornFile">The file from which they were removed; otherwise null.</param>
 /// <param name="TornOffset">The offset from which on they were removed.</param>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Keys;
 
 namespace GrainDb.Engine.Wal;
@@ -127,7 +129,10 @@ public sealed partial class WriteAheadLog
     /// </summary>
     private void BeginSegment(long wantedBytes, int neededBytes, LogRoom room)
     {
+        Debug.Assert(_appender.IsHeldByCurrentThread);
+        Debug.Assert(!_gate.IsHeldByCurrentThread, "the gate is never held during I/O");
         Spill();
+        Debug.Assert(_active.LastLsn == _lastLsn, "a segment is sealed only after its tail");
         var full = _active;
         var replaces = _lastLsn.Next == full.Header.FirstLsn;
         Segment next;
@@ -211,20 +216,30 @@ public sealed partial class WriteAheadLog
 
     private void WriteFrame(WalBatch records)
     {
+        Debug.Assert(_appender.IsHeldByCurrentThread || _spilling.IsHeldByCurrentThread);
+        Debug.Assert(!_gate.IsHeldByCurrentThread, "the gate is never held during I/O");
+        if (JournalFaults.SlotBeforeFlush)
+            _end.Raise(records.Last);
         _file.Write(_active.End, records.Framed(_active.Salt));
         _file.SyncData();
+        _end.Raise(records.Last);
     }
 
-    /// <summary>The active segment has another frame. Requires the gate.</summary>
+    /// <summary>The active segment has another frame.</summary>
     private void NoteWritten(WalBatch records)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        Debug.Assert(records.First == _active.LastLsn.Next, "the segments have no gap");
+        Debug.Assert(_active.Fits(BatchFrame.Bytes + records.RecordBytes), "the frame's room was allocated");
         _active.Extend(records.First, records.Last, BatchFrame.Bytes + records.RecordBytes);
         _counters = _counters with { Syncs = _counters.Syncs + 1 };
     }
 
-    /// <summary>The log ends with these records now, of which so many bytes are new. Requires the gate.</summary>
+    /// <summary>The log ends with these records now, of which so many bytes are new.</summary>
     private void NoteAppended(WalBatch records, int newBytes)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread && _appender.IsHeldByCurrentThread);
+        Debug.Assert(records.Last > _lastLsn && records.LastEpoch >= _lastEpoch, "LSNs and epochs never go back");
         _counters = _counters with
         {
             Batches = _counters.Batches + 1,

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
@@ -116,7 +117,7 @@ public sealed partial class WriteAheadLog
                 SnapshotSwitch.Decide(_files);
                 Interlocked.Increment(ref _replacements); // running readers stop here
                 _file.Dispose();
-                SnapshotSwitch.Complete(_files, header.Lsn);
+                SnapshotSwitch.Complete(_files, _end, header.Lsn);
                 _file = _files.FileSystem.Open(segment.Path);
             }
             catch (Exception exception)
@@ -130,6 +131,7 @@ public sealed partial class WriteAheadLog
             _checkpoints.Installed(header.Lsn, install.File.Bytes);
             lock (_gate)
             {
+                Debug.Assert(_tail.IsEmpty, "the log has left the journal");
                 _segments.Clear();
                 _segments.Add(segment);
                 (_lastLsn, _lastEpoch, _lastTimestamp) = (header.Lsn, header.Epoch, install.Timestamp);

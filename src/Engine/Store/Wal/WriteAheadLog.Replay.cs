@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;
@@ -100,7 +101,7 @@ public sealed partial class WriteAheadLog
                 SuffixTruncation.Begin(_files, _range, _incarnation, from);
                 Interlocked.Increment(ref _replacements); // running replays stop here
                 _file.Dispose();
-                SuffixTruncation.Complete(_files, from);
+                SuffixTruncation.Complete(_files, _end, from);
                 Reload();
             }
         }
@@ -147,7 +148,10 @@ public sealed partial class WriteAheadLog
 
     private void Reload()
     {
-        var recovery = new LogRecovery(_files, _range, _incarnation);
+        Debug.Assert(_appender.IsHeldByCurrentThread && _removing.IsHeldByCurrentThread);
+        Debug.Assert(_replacements % 2 == 1, "readers know that the files are being replaced");
+        Debug.Assert(_tail.IsEmpty, "the log has left the journal");
+        var recovery = new LogRecovery(_files, _end, _range, _incarnation);
         // Not Open: it would delete the temporary files of a checkpoint or snapshot that is being written.
         recovery.Read();
         Leftovers.ReclaimSegments();
@@ -256,6 +260,7 @@ public sealed partial class WriteAheadLog
 
     private Segment? TakeOldest(Lsn keepFrom)
     {
+        Debug.Assert(_removing.IsHeldByCurrentThread);
         var needed = _checkpoints.Protected.Next;
         var limit = keepFrom < needed ? keepFrom : needed;
         lock (_gate)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Interfaces.Replicas;
 
 namespace GrainDb.Engine.Wal;
@@ -146,10 +147,13 @@ public sealed partial class WriteAheadLog
         return new(_checkpoints.Installs, mark);
     }
 
-    private bool HasShrunk(long stateBytes) =>
-        _wasOpenedBloated
-        || _isShrinkAsked
-        || _options.IsWorthShrinking(_largestStateBytes, _largestStateBytes - stateBytes);
+    private bool HasShrunk(long stateBytes)
+    {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
+        return _wasOpenedBloated
+            || _isShrinkAsked
+            || _options.IsWorthShrinking(_largestStateBytes, _largestStateBytes - stateBytes);
+    }
 
     /// <summary>
     /// Whether the files are far larger than what a new replica needs of them. Only an opening asks: a small state

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using GrainDb.Engine.Wal.Journals;
 using GrainDb.Interfaces.Replicas;
 
@@ -73,6 +74,7 @@ public sealed partial class WriteAheadLog
     /// <returns>Whether they are in the log.</returns>
     internal bool Settle(JournalFrame frame)
     {
+        Debug.Assert(_appender.IsHeldByCurrentThread && _spilling.IsHeldByCurrentThread && !_staged.IsEmpty);
         try
         {
             if (frame.Failure is { } failure)
@@ -83,6 +85,9 @@ public sealed partial class WriteAheadLog
             lock (_gate)
             {
                 _tail.AddChecked(_staged.Span);
+                Debug.Assert(_tail.First == _active.LastLsn.Next, "the tail continues its segment");
+                Debug.Assert(_tail.LastEpoch == _lastEpoch, "all records of a tail have one epoch");
+                Debug.Assert(_active.Fits(BatchFrame.Bytes + _tail.RecordBytes), "a spill needs no new room");
                 NoteAppended(_tail, _staged.Length);
             }
 
@@ -147,14 +152,18 @@ public sealed partial class WriteAheadLog
                 _isTailParked = true;
             }
         }
+
+        _end.Sync(); // before the journal gives the records up, and outside the lock, so that turns go on
     }
 
     private void SpillClosed()
     {
+        Debug.Assert(_spilling.IsHeldByCurrentThread);
         try
         {
             if (!PlaceOfTail.TryWrite(_files.FileSystem, Directory, _tail))
                 throw new FileNotFoundException($"{_active.Path} is missing");
+            LogEnd.RaiseClosed(_files.FileSystem, Directory, _incarnation, _tail.Last, mayCreate: false);
         }
         catch (IOException)
         {
@@ -166,6 +175,7 @@ public sealed partial class WriteAheadLog
     /// <summary>Must precede each change of frames that are written.</summary>
     private void LeaveJournal()
     {
+        Debug.Assert(_appender.IsHeldByCurrentThread);
         _endsWithBatch = false;
         try
         {
@@ -190,9 +200,10 @@ public sealed partial class WriteAheadLog
             return _active.Fits(framedBytes + (_tail.IsEmpty ? 0 : BatchFrame.Bytes + _tail.RecordBytes));
     }
 
-    /// <summary>A copy of the tail's records from an LSN on. Requires the gate.</summary>
+    /// <summary>A copy of the tail's records from an LSN on.</summary>
     private byte[] CopyTail(Lsn from)
     {
+        Debug.Assert(_gate.IsHeldByCurrentThread);
         var rest = _tail.Bytes.Span;
         while (!rest.IsEmpty && WalRecordCodec.LsnOf(rest) < from && WalRecordCodec.TryReadSize(rest, out var size))
             rest = rest[size..];

@@ -26,6 +26,7 @@ public sealed partial class WriteAheadLog : IDisposable
 {
     private readonly WalOptions _options;
     private readonly SegmentFiles _files;
+    private readonly LogEnd _end;
     private readonly CheckpointStore _checkpoints;
     private readonly RangeId _range;
     private readonly Guid _incarnation;
@@ -79,7 +80,8 @@ public sealed partial class WriteAheadLog : IDisposable
         _incarnation = incarnation;
         CheckpointFactor = 1 + (incarnation.ToByteArray()[^1] / 512.0);
         _files = new(fileSystem, directory, options);
-        var recovery = new LogRecovery(_files, range, incarnation);
+        _end = new(fileSystem, directory, incarnation, options.Ends);
+        var recovery = new LogRecovery(_files, _end, range, incarnation);
         recovery.Open(options.FirstSegmentBytes);
         _checkpoints = new(this, _removing, fileSystem, directory, range, incarnation);
         _segments = recovery.Segments;
@@ -297,7 +299,19 @@ public sealed partial class WriteAheadLog : IDisposable
         options.Check(nameof(options));
         if (!options.NeedsDirectory)
             DurableDirectory.Create(fs, directory);
-        return new(options, fs, directory, range, incarnation) { Turns = turns };
+        var log = new WriteAheadLog(options, fs, directory, range, incarnation) { Turns = turns };
+        try
+        {
+            // Recovery has made all records durable, and the slot that it read may be only in the system's cache.
+            if (!log.Recovery.ClosedCleanly || log._end.Claim.Last < log._lastLsn)
+                log._end.Raise(log._lastLsn);
+            return log;
+        }
+        catch
+        {
+            log.Dispose();
+            throw;
+        }
     }
 
     /// <summary>
@@ -399,7 +413,12 @@ public sealed partial class WriteAheadLog : IDisposable
         try
         {
             if (Status != WalStatus.Broken)
+            {
                 Spill();
+                _end.NoteClosed();
+            }
+
+            _end.Sync(); // the close mark may share its block with the last records
             if (Status != WalStatus.Broken && !_markedClosed && _active.Fits(0))
                 SegmentFiles.WriteMark(_file, _active, BatchFrameKind.Close);
         }
@@ -410,8 +429,19 @@ public sealed partial class WriteAheadLog : IDisposable
         finally
         {
             _disposed = true;
+            _end.Abandon();
             _file.Dispose();
         }
+    }
+
+    /// <summary>
+    /// Says that the owner cannot go on without a record, which must be in a segment. A log that loses it counts as
+    /// damaged, and not just as short.
+    /// </summary>
+    internal void MarkVital(Lsn lsn)
+    {
+        if (lsn > _end.Claim.Vital)
+            _end.Raise(lsn, vital: lsn);
     }
 
     internal void CheckpointCommitted(CheckpointWriter writer)

@@ -7,6 +7,7 @@ using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Interfaces.Replicas;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace GrainDb.Grains.Failover;
 
@@ -93,11 +94,35 @@ internal sealed class StoppedCatalog(
     private RangeReplica OpenOld(ReplicaManifest manifest) =>
         manifest.Find(RangeId.Meta) is { IsOpened: true } entry
         && Array.Find([AsideOf(entry), _place], files.DirectoryExists) is { } path
-            ? Open(entry, path)
+            ? OpenAlsoIfShort(manifest, entry, path)
             : throw new NodeStartException(
                 $"recover: node {node} has no replica of the catalog. Try the other nodes that remain; "
                     + "if none has one, restore a backup into a new database"
             );
+
+    /// <summary>
+    /// A log that has lost its last records costs the vote, as at a start, because the operator may start the node
+    /// instead of confirming.
+    /// </summary>
+    private RangeReplica OpenAlsoIfShort(ReplicaManifest manifest, ReplicaManifest.Entry entry, string path)
+    {
+        try
+        {
+            return OpenNow();
+        }
+        catch (ShortLogException loss)
+        {
+            new Tails(files, directory, manifest, new(), NullLogger.Instance).AcceptLoss(RangeId.Meta, entry.Id, loss);
+            return OpenNow();
+        }
+
+        RangeReplica OpenNow()
+        {
+            if (manifest.Find(RangeId.Meta)!.HasForgotten)
+                ReplicaFiles.GiveVoteUp(files, path, RangeId.Meta, entry.Id);
+            return Open(entry, path);
+        }
+    }
 
     private RangeReplica Open(ReplicaManifest.Entry entry, string path)
     {

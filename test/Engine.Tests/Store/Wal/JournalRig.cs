@@ -31,9 +31,10 @@ internal sealed class JournalRig : IDisposable
     // Each log has all of the first list, and may have a beginning of the second after that.
     private readonly (List<Entry> Certain, List<Entry> Doubtful)[] _expected = [([], []), ([], []), ([], [])];
 
-    public JournalRig()
+    /// <param name="isAdmitted">False for a directory that the last release may still get back.</param>
+    public JournalRig(bool isAdmitted = true)
     {
-        Storage = Start(Disk, () => Absence);
+        Storage = Start(Disk, () => Absence, isAdmitted);
         Storage.CreateReplicas(
             new(
                 Storage.Identity.Incarnation,
@@ -63,7 +64,7 @@ internal sealed class JournalRig : IDisposable
     public Absence? Absence { get; set; }
 
     /// <summary>Opens the data directory as a new process does, and so replays the journal.</summary>
-    public static NodeStorage Start(FaultyFileSystem disk, Func<Absence?>? absence = null)
+    public static NodeStorage Start(FaultyFileSystem disk, Func<Absence?>? absence = null, bool admits = false)
     {
         var settings = new MachineSettings("other", "local", new());
         var volume = new RemovableVolume(disk, absence ?? (() => null));
@@ -76,6 +77,8 @@ internal sealed class JournalRig : IDisposable
             NullLogger<NodeStorage>.Instance
         );
         storage.Open();
+        if (admits)
+            storage.Admit();
         return storage;
     }
 
@@ -93,7 +96,10 @@ internal sealed class JournalRig : IDisposable
             isEventual: false,
             entry =>
                 WriteAheadLog.OpenInTurns(
-                    TestLog.Small,
+                    TestLog.Small with
+                    {
+                        Ends = storage.LogEnds,
+                    },
                     storage.Files,
                     storage.DirectoryOf(RangeOf(log)),
                     RangeOf(log),
@@ -123,6 +129,13 @@ internal sealed class JournalRig : IDisposable
             work();
     }
 
+    /// <summary>What the node's upkeep does in each round.</summary>
+    public void SyncSlots()
+    {
+        Turns.Journal.SyncEnd();
+        Storage.LogEnds.Sync();
+    }
+
     public void TruncateLast(int log)
     {
         var (certain, doubtful) = _expected[log];
@@ -149,6 +162,30 @@ internal sealed class JournalRig : IDisposable
                 AssertWhole(index, log);
             Assert.True(Votes(storage, index));
         }
+    }
+
+    /// <summary>Starts on a damaged disk. Each log is whole, or its replica has no vote.</summary>
+    /// <returns>The number of replicas without a vote.</returns>
+    public int AssertWholeOrWithoutVote(FaultyFileSystem disk)
+    {
+        var (storage, without) = (Start(disk), 0);
+        foreach (var index in All)
+        {
+            try
+            {
+                using var log = Open(storage, index);
+                if (PromiseOf(disk, index).Read()!.ReplicaState == (byte)ReplicaState.Member)
+                    AssertWhole(index, log);
+                else
+                    without++;
+            }
+            catch (WalCorruptionException)
+            {
+                without++; // it does not open, until its files are put aside and its vote is gone
+            }
+        }
+
+        return without;
     }
 
     public List<Entry> AssertWhole(int index, WriteAheadLog log)

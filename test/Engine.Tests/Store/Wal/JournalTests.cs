@@ -21,6 +21,7 @@ public sealed class JournalTests
         .. Turns(12),
         rig => rig.Turns.Journal.EndLap(),
         .. Turns(1),
+        rig => rig.SyncSlots(),
         rig => rig.TruncateLast(0),
         rig => rig.Write(All, epoch: 2),
         .. Turns(2),
@@ -29,6 +30,7 @@ public sealed class JournalTests
         rig => rig.Write([1], records: 8),
         rig => rig.Reopen(2),
         .. Turns(3),
+        rig => rig.SyncSlots(),
         rig => rig.Turns.Journal.Start(salt: 2),
         .. Turns(9),
         rig => rig[0].WriteCheckpoint(3, "state"),
@@ -36,13 +38,26 @@ public sealed class JournalTests
     ];
 
     public static TheoryData<string> Errors =>
-        [.. DeliberateErrors.NamesIn(typeof(JournalFaults)).Except([nameof(JournalFaults.DropUnseenTail)])];
+        [
+            .. DeliberateErrors
+                .NamesIn(typeof(JournalFaults))
+                .Except([
+                    nameof(JournalFaults.DropUnseenTail),
+                    nameof(JournalFaults.SlotBeforeFlush),
+                    nameof(JournalFaults.TrustShortSegment),
+                ]),
+        ];
 
     [Fact]
-    public void A_turn_costs_one_write_and_one_flush_and_readers_see_its_records()
+    public void A_turn_costs_one_flush_and_readers_see_its_records()
     {
         using var rig = new JournalRig();
-        var before = rig.Disk.Operations;
+        List<(DiskOperationKind, string)> operations = [];
+        rig.Disk.Faults = operation =>
+        {
+            operations.Add((operation.Kind, operation.Path));
+            return DiskFault.None;
+        };
 
         rig.Write(All, records: 3);
 
@@ -53,7 +68,14 @@ public sealed class JournalTests
             (3UL, TestLog.EntryAt(3, 1)),
             (last.Value, Entry.Of(WalRecordCodec.Enumerate(bytes.WrittenMemory).Single()))
         );
-        Assert.Equal(2, rig.Disk.Operations - before);
+        Assert.Equal(
+            [
+                (DiskOperationKind.Write, JournalPath),
+                (DiskOperationKind.SyncFile, JournalPath),
+                (DiskOperationKind.Write, JournalPath + JournalEnd.Suffix),
+            ],
+            operations
+        );
     }
 
     [Fact]
@@ -66,6 +88,34 @@ public sealed class JournalTests
         using var made = DeliberateErrors.Make(typeof(JournalFaults), error);
 
         Assert.True(Record.Exception(() => CutPowerEverywhere()) is Xunit.Sdk.EqualException or WalCorruptionException);
+    }
+
+    [Fact]
+    public void Power_cuts_notice_a_slot_that_is_raised_before_its_flush()
+    {
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), nameof(JournalFaults.SlotBeforeFlush));
+
+        Assert.Throws<Xunit.Sdk.TrueException>(() => CutPowerEverywhere()); // a vote is gone
+    }
+
+    [Fact]
+    public void After_a_power_cut_at_any_operation_no_spoiled_block_before_a_last_flush_loses_a_write_silently() =>
+        Assert.InRange(SpoilAfterPowerCuts(), 100, int.MaxValue);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void After_a_kill_or_a_round_of_the_upkeep_no_spoiled_block_at_all_loses_a_write_silently(bool cutsPower) =>
+        Assert.InRange(SpoilAfterEachStep(cutsPower), 30, int.MaxValue);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Spoiled_blocks_notice_a_log_that_is_trusted_although_it_is_short(bool cutsPower)
+    {
+        using var made = DeliberateErrors.Make(typeof(JournalFaults), nameof(JournalFaults.TrustShortSegment));
+
+        Assert.Throws<Xunit.Sdk.EqualException>(() => SpoilAfterEachStep(cutsPower));
     }
 
     /// <summary>The first process is killed, so the replay also meets bytes that only the system's cache has.</summary>
@@ -110,7 +160,7 @@ public sealed class JournalTests
         rig.Write([0]);
         rig.Write([0]);
         rig[0].Spill();
-        var disk = rig.Disk.AfterProcessKill();
+        var disk = rig.Disk.AfterPowerLoss(CrashOutcome.LoseUnsynced); // the slots lag, so it looks like a torn flush
 
         disk.FlipBit(JournalPath, disk.ReadAll(JournalPath).AsSpan().LastIndexOfAnyExcept((byte)0), 0);
 
@@ -335,6 +385,67 @@ public sealed class JournalTests
                 $"{failure}"
             );
         }
+    }
+
+    /// <returns>How many votes that has cost.</returns>
+    private static int SpoilAfterPowerCuts()
+    {
+        var votes = 0;
+        for (var (at, isMet) = (0, true); isMet; at += Effort.Of(13, 1))
+        {
+            using var rig = Run(at, DiskFault.Crash, out isMet);
+            votes += SpoilEachBlock(rig, rig.Disk.AfterPowerLoss(CrashOutcome.Random(at)), sparesLastFlushes: true);
+        }
+
+        return votes;
+    }
+
+    /// <returns>How many votes that has cost.</returns>
+    private static int SpoilAfterEachStep(bool cutsPower)
+    {
+        using var rig = new JournalRig();
+        var votes = 0;
+        foreach (var (index, step) in Script.Index())
+        {
+            step(rig);
+            if (index % Effort.Of(4, 1) != 0)
+                continue;
+            if (cutsPower)
+                rig.SyncSlots();
+            var left = rig.Disk.AfterPowerLoss(cutsPower ? CrashOutcome.LoseUnsynced : CrashOutcome.KeepUnsynced);
+            votes += SpoilEachBlock(rig, left, sparesLastFlushes: false);
+        }
+
+        return votes;
+    }
+
+    /// <summary>For each block of the journal and the logs, starts on a copy with that block zeroed.</summary>
+    private static int SpoilEachBlock(JournalRig rig, FaultyFileSystem disk, bool sparesLastFlushes)
+    {
+        const int BlockBytes = 512;
+        var votes = 0;
+        var paths = All.Select(log => rig[log].Directory)
+            .SelectMany(disk.ListFiles, Path.Combine)
+            .Where(path => Effort.Of(0, 1) == 1 || !path.Contains("hard-state", StringComparison.Ordinal))
+            .Concat([JournalPath, JournalPath + JournalEnd.Suffix]);
+        foreach (var path in paths)
+        {
+            var bytes = disk.ReadAll(path);
+            for (var start = 0; start < bytes.Length; start += BlockBytes)
+            {
+                var end = Math.Min(start + BlockBytes, bytes.Length);
+                if (
+                    !bytes.AsSpan(start..end).ContainsAnyExcept((byte)0)
+                    || (sparesLastFlushes && disk.LastFlushOf(path).Touches(start, end))
+                )
+                    continue;
+                var spoiled = disk.AfterPowerLoss(CrashOutcome.KeepUnsynced);
+                spoiled.Zero(path, start, end);
+                votes += rig.AssertWholeOrWithoutVote(spoiled);
+            }
+        }
+
+        return votes;
     }
 
     /// <returns>The number of crash points.</returns>

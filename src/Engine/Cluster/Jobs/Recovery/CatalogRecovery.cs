@@ -49,9 +49,12 @@ internal sealed class CatalogRecovery
 
     private RangeDescriptor Old => Snapshot.FindRange(RangeId.Meta)!;
 
+    /// <summary>An only replica that has lost its last records has nobody who could return its vote.</summary>
+    private bool HasVote => _whole.Promise.ReplicaState != (byte)ReplicaState.Recovering;
+
     /// <summary>Why the catalog cannot be recovered like this; null if it can.</summary>
     public string? Refusal =>
-        Old.Nodes.SequenceEqual([_self]) && Snapshot.Members.All(node => !_lost.Contains(node.Name))
+        Old.Nodes.SequenceEqual([_self]) && HasVote && Snapshot.Members.All(node => !_lost.Contains(node.Name))
             ? $"node {_self} is already the only voter of the catalog; start it"
         : _lost.Contains(_self) ? $"node {_self} remains, so it cannot be lost"
         : _lost.FirstOrDefault(node => Snapshot.FindNode(node) is null) is { } unknown

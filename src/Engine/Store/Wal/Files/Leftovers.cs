@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
@@ -74,6 +76,7 @@ internal sealed class Leftovers(IWalFileSystem files, string directory)
     /// </summary>
     private void DeleteSegments()
     {
+        Debug.Assert(_lock.IsHeldByCurrentThread);
         while (_segments.TryPeek(out var oldest) && files.TryDelete(oldest))
         {
             files.SyncDirectory(directory);

@@ -80,6 +80,17 @@ public class WalCorruptionException : Exception
 }
 
 /// <summary>
+/// A log is sound, but ends before records that were durable. Nothing was changed. An owner that has durably noted the
+/// loss can lower the slot (<see cref="LogEnd"/>), and go on with the rest.
+/// </summary>
+internal sealed class ShortLogException(string file, long offset, string reason)
+    : WalCorruptionException(file, offset, reason)
+{
+    /// <summary>The last record that the log still has.</summary>
+    public Lsn LastLsn { get; init; }
+}
+
+/// <summary>
 /// A newer program wrote the file in a format that this program cannot read. The replica is unusable for this program,
 /// but nothing is lost, and nothing may be deleted.
 /// </summary>

@@ -49,6 +49,8 @@ internal sealed class ReplicaInspection(
             return;
         }
 
+        var slot = EndSlot.ReadBytes(fileSystem, LogEnd.PathIn(directory)); // first, because the node may be running
+        names = fileSystem.ListFiles(directory);
         foreach (var name in LogRecovery.SegmentNames(names))
             ReadSegment(name);
         CheckSegments();
@@ -62,19 +64,35 @@ internal sealed class ReplicaInspection(
 
         CheckAgainst(newestCheckpoint);
         var last = _scans[^1].Scan;
+        var claim = LogEnd.Decode(slot, last.Header.Incarnation);
+        if (details)
+            output.WriteLine($"  {WalFileNames.End}: durable up to lsn {claim.Last}");
         if (names.Contains(WalFileNames.SuffixTruncation))
+        {
             output.WriteLine($"note {directory}: a suffix truncation is pending; the next start completes it");
-        if (last.TailBytes > 0 && last.LaterFrame is null && !last.IsCorrupt && !last.Sealed)
-            output.WriteLine(
-                $"note {_scans[^1].Path} offset {last.End}: torn tail of {last.TailBytes} bytes, "
-                    + $"never acknowledged ({last.Problem})"
-            );
+            claim = default;
+        }
+
+        CheckEnd(_scans[^1].Path, last, claim);
         output.WriteLine(
             $"{(Problems == 0 ? "ok" : "bad")} {directory} range {last.Header.Range} incarnation "
                 + $"{last.Header.Incarnation} segments {_scans.Count} records {_scans.Sum(s => s.Scan.Records)} "
                 + $"lsn {_scans[0].Scan.Header.FirstLsn}..{last.LastLsn} epoch {last.LastEpoch} checkpoint "
                 + $"{newestCheckpoint} closed {(last.Closed ? "cleanly" : "no")}"
         );
+    }
+
+    private void CheckEnd(string path, SegmentScan last, LogClaim claim)
+    {
+        if (last.LaterFrame is not null || last.IsCorrupt || last.Sealed)
+            return; // reported with the segments
+        if (claim.FindLoss(path, last) is { } loss)
+            Problem(loss.File, loss.Offset, loss.Reason);
+        else if (last.TailBytes > 0)
+            output.WriteLine(
+                $"note {path} offset {last.End}: torn tail of {last.TailBytes} bytes, "
+                    + $"not known to have been durable ({last.Problem})"
+            );
     }
 
     /// <summary>Reads a decided snapshot installation, after which the other files no longer count.</summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace GrainDb.Engine.Wal.Journals;
 
 /// <summary>
@@ -32,6 +34,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     private volatile State _state;
     private volatile int _previousBytes;
     private IWalFile? _file;
+    private JournalEnd? _slot;
     private JournalHeader _header;
     private ulong _lap;
     private int _end;
@@ -94,6 +97,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
                 return;
             (_state, _header) = (State.Stopped, new(sizes.LapBytes, salt));
             _file = files.Open(path);
+            _slot = JournalEnd.Create(files, path, salt);
             _file.Preallocate(_header.FileBytes);
             _file.Write(0, _header.Encode());
             _file.Sync();
@@ -116,6 +120,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
                 foreach (var log in frame.Logs)
                     _logs[log.Replica] = (log, _lap);
                 WriteFrame(frame.Bytes, _previousBytes);
+                Debug.Assert(_end + (_logs.Count * MarkBytes) <= sizes.LapBytes, "each log has room for its mark");
                 frame.IsDurable = true;
             }
             catch (Exception exception)
@@ -139,6 +144,13 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
         log?.SpillOrPark(park);
         while (log is not null && !JournalFaults.TruncateBeforeMark && !TryMark(replica))
             Empty();
+    }
+
+    /// <summary>Makes the slot durable that says where the frames end. Frames are written meanwhile.</summary>
+    public void SyncEnd()
+    {
+        lock (_upkeep)
+            _slot?.Sync();
     }
 
     /// <summary>Spills all tails, so that a start after a crash has nothing to replay.</summary>
@@ -219,11 +231,13 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
 
     private void Stop(State state)
     {
+        Debug.Assert(_upkeep.IsHeldByCurrentThread);
         lock (_writing)
         {
             _state = state;
             _file?.Dispose();
-            _file = null;
+            _slot?.Dispose();
+            (_file, _slot) = (null, null);
         }
     }
 
@@ -245,6 +259,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
 
     private bool TryBeginLap()
     {
+        Debug.Assert(_writing.IsHeldByCurrentThread);
         if (HasPreviousLap || _end == 0)
             return false;
         (_previousBytes, _end) = (_end, 0);
@@ -254,13 +269,19 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
 
     private void WriteFrame(Span<byte> frame, int previousBytes)
     {
+        Debug.Assert(_writing.IsHeldByCurrentThread && IsOpen);
+        Debug.Assert(_end + frame.Length <= sizes.LapBytes, "a frame stays in the half of its lap");
+        Debug.Assert(previousBytes == _previousBytes || _upkeep.IsHeldByCurrentThread, "only the upkeep voids a lap");
         try
         {
+            if (JournalFaults.SlotBeforeFlush)
+                _slot!.Raise(_lap, _end + frame.Length);
             new FrameHeader(_lap, previousBytes, frame.Length - FrameHeader.Bytes).Encode(frame, _header.Salt);
             _file!.Write(_header.OffsetOf(_lap) + _end, frame);
             if (!JournalFaults.AnswerBeforeFlush)
                 _file.SyncData();
             _end += frame.Length;
+            _slot!.Raise(_lap, _end); // also without entries: a log whose lap is void is truncated without a mark
         }
         catch
         {
@@ -272,6 +293,7 @@ internal sealed class Journal(IWalFileSystem files, string path, JournalSizes si
     /// <summary>One log that fails does not keep the tails of the others in memory.</summary>
     private void SpillAll()
     {
+        Debug.Assert(_upkeep.IsHeldByCurrentThread && !_writing.IsHeldByCurrentThread);
         WriteAheadLog[] logs;
         lock (_writing)
             logs = [.. _logs.Values.Select(each => each.Log)];

@@ -14,6 +14,10 @@ internal static class JournalFaults
         OverwriteBeforeSpill = new(),
         // A closed log drops its tail if it cannot see the segment, as if its replica had been deleted.
         DropUnseenTail = new(),
+        // A slot is raised before the flush that it describes, so a power cut looks like damage.
+        SlotBeforeFlush = new(),
+        // A log or a journal that is shorter than its slot says counts as torn by the crash.
+        TrustShortSegment = new(),
         // A log is truncated or replaced without a mark in the journal.
         TruncateBeforeMark = new();
 }

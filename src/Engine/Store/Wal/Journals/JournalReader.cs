@@ -7,7 +7,8 @@ internal sealed record JournalContent(List<JournalTail> Tails, WalCorruptionExce
 
 /// <summary>
 /// Reads a journal, and changes nothing. A frame is written only after the one before is durable. So damage before a
-/// sound frame is corruption, and damage after the last one is a flush that a crash has torn.
+/// sound frame is corruption, and so is an end before the one in its slot (<see cref="JournalEnd"/>). Other damage
+/// after the last sound frame is a flush that a crash has torn.
 /// </summary>
 internal static class JournalReader
 {
@@ -18,6 +19,7 @@ internal static class JournalReader
     {
         if (!files.FileExists(path))
             return new([], new(path, 0, "the journal is missing"));
+        var slot = EndSlot.ReadBytes(files, path + JournalEnd.Suffix); // first, because the node may be running
         using var file = files.OpenRead(path);
         var bytes = new byte[Math.Clamp(file.Length, JournalHeader.Bytes, MaxFileBytes)];
         var length = file.Read(0, bytes);
@@ -35,8 +37,17 @@ internal static class JournalReader
             !isSound ? new(path, 0, "the journal's header is damaged")
                 : length < header.FileBytes ? new(path, length, "the journal is truncated")
                 : gap is { } at ? new(path, at, "a frame is damaged, and a later one is sound")
-                : null
+                : FindLoss(path, header, live, EndSlot.Decode(slot, header.Salt))
         );
+    }
+
+    private static WalCorruptionException? FindLoss(string path, JournalHeader header, List<Found> live, EndSlot slot)
+    {
+        var (lap, end) = live is [.., var (at, last)] ? (last.Lap, at + last.FrameBytes) : (0UL, header.OffsetOf(0));
+        var isShort = lap == slot.First ? (ulong)(end - header.OffsetOf(lap)) < slot.Second : lap < slot.First;
+        return isShort && !JournalFaults.TrustShortSegment
+            ? new(path, end, "the last frames were durable, and are damaged or missing")
+            : null;
     }
 
     private static List<Found> FindFrames(byte[] bytes, ulong salt)

@@ -11,9 +11,10 @@ namespace GrainDb.Engine.Wal;
 /// written in any order, which it removes because it was never acknowledged; a new, empty segment after one that is not
 /// sealed yet, which it seals. Everything else is corruption. The proof is the order of writes: a frame, a seal and the
 /// first frame of the next segment are each written only after everything before them is durable. So if one of them is
-/// valid after damaged bytes, those bytes had been durable.
+/// valid after damaged bytes, those bytes had been durable. For the end of the log, which nothing follows, its slot is
+/// the proof (<see cref="LogEnd"/>).
 /// </remarks>
-internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarnation)
+internal sealed class LogRecovery(SegmentFiles files, LogEnd end, RangeId range, Guid incarnation)
 {
     private readonly List<(string Name, SegmentScan Scan, long FileBytes)> _scans = [];
 
@@ -45,8 +46,9 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         files.FileSystem.SyncDirectory(files.Directory);
         RemoveTemporaryFiles();
         var discarded = LogDiscard.ContinuePending(files, range, incarnation);
-        SnapshotSwitch.CompletePending(files, range, incarnation);
-        SuffixTruncation.CompletePending(files, range, incarnation);
+        end.Load(isDirectorySynced: true);
+        SnapshotSwitch.CompletePending(files, end, range, incarnation);
+        SuffixTruncation.CompletePending(files, end, range, incarnation);
         var names = SegmentNames(files.FileSystem.ListFiles(files.Directory));
         if (names.Count > 0)
         {
@@ -136,6 +138,8 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
             throw new WalCorruptionException(path, corruption.Offset, corruption.Reason);
         if (next is not null && FindGap(scan, next.Header) is { } gap)
             throw new WalCorruptionException(Path.Combine(files.Directory, _scans[i + 1].Name), 0, gap);
+        if (next is null && end.Claim.FindLoss(path, scan) is { } loss)
+            throw loss;
 
         if (scan.TailBytes > 0 && !scan.Sealed)
         {
@@ -189,7 +193,8 @@ internal sealed class LogRecovery(SegmentFiles files, RangeId range, Guid incarn
         var other = files
             .FileSystem.ListFiles(files.Directory)
             .FirstOrDefault(f =>
-                f is WalFileNames.HardStateA or WalFileNames.HardStateB || WalFileNames.TryParseCheckpoint(f, out _)
+                f is WalFileNames.HardStateA or WalFileNames.HardStateB or WalFileNames.End
+                || WalFileNames.TryParseCheckpoint(f, out _)
             );
         if (other is not null)
             throw new WalCorruptionException(files.Directory, 0, $"{other} exists, but no log segment");

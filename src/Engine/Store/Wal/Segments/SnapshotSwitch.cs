@@ -7,9 +7,9 @@ namespace GrainDb.Engine.Wal;
 /// <summary>
 /// Atomically replaces a log and its checkpoints with a snapshot. The steps: (1) Write the snapshot's checkpoint under
 /// a temporary name. (2) Write the empty segment that follows it as <c>install.log</c>. Both are durable. (3) Rename
-/// the checkpoint to <c>install.ckpt</c>; once this is durable, the switch is decided. (4) Delete all segments and
-/// checkpoints, and a pending truncation. (5) Rename <c>install.log</c> to its segment name. (6) Rename
-/// <c>install.ckpt</c> to its checkpoint name. Each step is durable before the next one.
+/// the checkpoint to <c>install.ckpt</c>; once this is durable, the switch is decided. (4) Lower the slot, and
+/// delete all segments and checkpoints, and a pending truncation. (5) Rename <c>install.log</c> to its segment name.
+/// (6) Rename <c>install.ckpt</c> to its checkpoint name. Each step is durable before the next one.
 /// </summary>
 /// <remarks>
 /// After a crash before step 3 the old log is still valid, and recovery deletes the new files. After step 3, recovery
@@ -43,11 +43,12 @@ internal static class SnapshotSwitch
     }
 
     /// <summary>Does steps 4 to 6.</summary>
-    public static void Complete(SegmentFiles files, Lsn lsn)
+    public static void Complete(SegmentFiles files, LogEnd end, Lsn lsn)
     {
         var (fileSystem, directory) = (files.FileSystem, files.Directory);
         if (!fileSystem.IsMissing(SegmentIn(directory)))
         {
+            end.Lower(lsn);
             foreach (var name in fileSystem.ListFiles(directory).Where(IsReplaced))
                 fileSystem.Delete(Path.Combine(directory, name));
             fileSystem.SyncDirectory(directory);
@@ -66,7 +67,7 @@ internal static class SnapshotSwitch
     /// Completes a decided switch after a crash, and removes an undecided one. The caller must have synced the
     /// directory.
     /// </summary>
-    public static void CompletePending(SegmentFiles files, RangeId range, Guid incarnation)
+    public static void CompletePending(SegmentFiles files, LogEnd end, RangeId range, Guid incarnation)
     {
         var (fileSystem, directory) = (files.FileSystem, files.Directory);
         if (fileSystem.IsMissing(CheckpointIn(directory)))
@@ -79,7 +80,7 @@ internal static class SnapshotSwitch
         Lsn lsn;
         using (var checkpoint = OpenDecided(files, range, incarnation))
             lsn = checkpoint.Lsn;
-        Complete(files, lsn);
+        Complete(files, end, lsn);
     }
 
     /// <summary>

@@ -4,10 +4,10 @@ using GrainDb.Interfaces.Replicas;
 namespace GrainDb.Engine.Wal;
 
 /// <summary>
-/// Atomically removes the records from one LSN on. The steps: (1) Durably write an intent file with the LSN. (2) Delete
-/// later segments. (3) Replace the last remaining segment by a copy that ends before the LSN and has no seal. (4)
-/// Delete the intent. After a crash before step 1 the log is unchanged. After step 1, recovery repeats steps 2 to 4,
-/// which are idempotent.
+/// Atomically removes the records from one LSN on. The steps: (1) Durably write an intent file with the LSN.
+/// (2) Durably lower the slot, and delete later segments. (3) Replace the last remaining segment by a copy that ends
+/// before the LSN and has no seal. (4) Delete the intent. After a crash before step 1 the log is unchanged. After
+/// step 1, recovery repeats steps 2 to 4, which are idempotent.
 /// </summary>
 /// <remarks>
 /// Segments are not truncated in place. A shorter batch needs a new header, and if a crash tore that header, the
@@ -25,18 +25,19 @@ internal static class SuffixTruncation
         IntentFile.Write(files.FileSystem, PathIn(files.Directory), Magic, range, incarnation, from.Value);
 
     /// <summary>Completes an interrupted truncation. The caller must have synced the directory.</summary>
-    public static void CompletePending(SegmentFiles files, RangeId range, Guid incarnation)
+    public static void CompletePending(SegmentFiles files, LogEnd end, RangeId range, Guid incarnation)
     {
         var path = PathIn(files.Directory);
         if (files.FileSystem.IsMissing(path))
             return;
         var from = new Lsn(IntentFile.Read(files.FileSystem, path, Magic, range, incarnation));
-        Complete(files, from);
+        Complete(files, end, from);
     }
 
     /// <summary>Does steps 2 to 4.</summary>
-    public static void Complete(SegmentFiles files, Lsn from)
+    public static void Complete(SegmentFiles files, LogEnd end, Lsn from)
     {
+        end.Lower(new(from.Value - 1));
         var names = LogRecovery.SegmentNames(files.FileSystem.ListFiles(files.Directory));
         while (names.Count > 1 && FirstLsn(names[^1]) >= from)
         {

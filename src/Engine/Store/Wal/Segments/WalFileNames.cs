@@ -12,6 +12,7 @@ internal static class WalFileNames
     public const string Probe = "probe" + TemporarySuffix;
     public const string HardStateA = "hard-state-a";
     public const string HardStateB = "hard-state-b";
+    public const string End = "log-end";
     public const string SuffixTruncation = "truncate-suffix";
     public const string Discard = "discard";
     public const string InstallCheckpoint = "install.ckpt";
@@ -76,7 +77,7 @@ internal static class WalFileNames
         || TryParseRun(name, out _)
         || TryParseDamagedRun(name, out _)
         || IsTemporary(name)
-        || name is SuffixTruncation or InstallCheckpoint or InstallSegment;
+        || name is End or SuffixTruncation or InstallCheckpoint or InstallSegment;
 
     /// <summary>The name of a damaged file that was put aside. The log ignores it.</summary>
     public static string Aside(string name) => AsidePrefix + name;
