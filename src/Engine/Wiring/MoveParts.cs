@@ -23,6 +23,7 @@ internal sealed class MoveParts
             control.Requests,
             control.SplitRows,
             Room,
+            control.Majorities,
             elections,
             time,
             host.Log<RangeSplits>()
@@ -46,7 +47,17 @@ internal sealed class MoveParts
         );
         var filling = new SplitFilling(nodes, store, leaders, catalog, elections, time, host.Log<SplitFilling>());
         var partitions = new PartitionMoves(catalog, nodes, Room, host.Control, time);
-        var merges = new RangeMerges(nodes, leaders, catalog, elections, host.Control, host.Log<RangeMerges>());
+        var merges = new RangeMerges(
+            nodes,
+            leaders,
+            catalog,
+            control.Router,
+            control.Majorities,
+            elections,
+            host.Control,
+            time,
+            host.Log<RangeMerges>()
+        );
         var balancing = new BalancerOptions(host.Settings.BalanceAfter);
         Jobs =
         [

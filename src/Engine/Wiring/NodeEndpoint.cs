@@ -62,6 +62,7 @@ internal sealed class NodeEndpoint(NodeEnvironment host, ReplicaParts replicas, 
         return replicas.All.Report() with
         {
             MemoryFull = memory.FullReason,
+            IsDiskFull = replicas.Storage.Room.FullReason is not null,
             Storage = new(
                 memory.UsedBytes,
                 memory.BudgetBytes,

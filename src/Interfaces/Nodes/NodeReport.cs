@@ -119,6 +119,10 @@ public sealed record NodeReport([property: Id(0)] string Incarnation, [property:
     /// <summary>See <see cref="NodeView.Storage"/>.</summary>
     [Id(21)]
     public StorageFigures? Storage { get; init; }
+
+    /// <summary>Whether the disk of its data directory counts as full; false from 0.5.0 and earlier.</summary>
+    [Id(22)]
+    public bool IsDiskFull { get; init; }
 }
 
 /// <summary>How large a replica is.</summary>

@@ -41,6 +41,13 @@ public sealed record RangeWrite([property: Id(0)] KeyWrite[] Writes, [property: 
     /// <summary>With <see cref="WriteLevel.Regions"/>: how many regions must store it.</summary>
     [Id(7)]
     public int Regions { get; init; }
+
+    /// <summary>
+    /// Whether this write of the catalog gives space back, or finishes a step that has no way back. It may then use
+    /// the reserve of a full disk. False until all nodes run 0.6.0.
+    /// </summary>
+    [Id(8)]
+    public bool MayUseReserve { get; init; }
 }
 
 /// <summary>A read of one routing key.</summary>

@@ -9,6 +9,9 @@ namespace GrainDb.Engine.Control;
 /// <param name="Replicas">Its replicas; null without a report.</param>
 internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<RangeId, ReplicaReport>? Replicas)
 {
+    /// <inheritdoc cref="NodeReport.IsDiskFull"/>
+    public bool IsDiskFull { get; init; }
+
     public static NodeFacts Down => new("is down", null);
 
     public static NodeFacts Silent => new("does not answer", null);

@@ -88,6 +88,17 @@ internal sealed class MajorityCheck(
             );
     }
 
+    /// <summary>Asks nodes for their reports, all at once.</summary>
+    public async Task<IReadOnlyDictionary<string, NodeFacts>> SurveyAsync(
+        IEnumerable<string> names,
+        CancellationToken cancellationToken
+    )
+    {
+        string[] asked = [.. names.Distinct(StringComparer.Ordinal)];
+        var answers = await Task.WhenAll(asked.Select(name => AskAsync(name, cancellationToken)));
+        return asked.Zip(answers).ToDictionary(StringComparer.Ordinal);
+    }
+
     private async Task<NodeFacts> AskAsync(string name, CancellationToken cancellationToken)
     {
         if (!nodes.IsUp(name))
@@ -96,8 +107,9 @@ internal sealed class MajorityCheck(
             .UnlessSilentAsync(name, nodes.ReportAsync(name))
             .WaitAsync(options.ReportTimeout, time, cancellationToken);
         await asking.Quietly();
-        return asking.IsCompletedSuccessfully
-            ? new(null, (await asking).Replicas.ToDictionary(replica => replica.Range))
-            : NodeFacts.Silent;
+        if (!asking.IsCompletedSuccessfully)
+            return NodeFacts.Silent;
+        var report = await asking;
+        return new(null, report.Replicas.ToDictionary(replica => replica.Range)) { IsDiskFull = report.IsDiskFull };
     }
 }

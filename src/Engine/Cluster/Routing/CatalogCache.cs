@@ -183,7 +183,15 @@ internal sealed class CatalogCache : ICatalog
         var rows = changes.ToList();
         if (ClusterFormat.RaiseWith(based, catalog, rows) is { } raised)
             rows.Add(raised);
-        return TryWriteAsync(catalog, RequestRules.IfUnchanged(based), rows, idempotency, cancellationToken);
+        var mayUseReserve = ReserveRules.MayUseReserve(based, catalog, rows);
+        return TryWriteAsync(
+            catalog,
+            RequestRules.IfUnchanged(based),
+            rows,
+            idempotency,
+            mayUseReserve,
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -200,7 +208,9 @@ internal sealed class CatalogCache : ICatalog
     )
     {
         var snapshot = Current ?? await RefreshAsync(cancellationToken);
-        return (await TryWriteAsync(snapshot.Catalog, NotExists, [], idempotency, cancellationToken)).Repeated;
+        return (
+            await TryWriteAsync(snapshot.Catalog, NotExists, [], idempotency, mayUseReserve: false, cancellationToken)
+        ).Repeated;
     }
 
     /// <summary>Creates the database: succeeds once in its life.</summary>
@@ -208,7 +218,10 @@ internal sealed class CatalogCache : ICatalog
         CatalogRow catalog,
         IEnumerable<MetaChange> changes,
         CancellationToken cancellationToken
-    ) => (await TryWriteAsync(catalog, NotExists, changes, idempotency: null, cancellationToken)).IsDone;
+    ) =>
+        (
+            await TryWriteAsync(catalog, NotExists, changes, idempotency: null, mayUseReserve: false, cancellationToken)
+        ).IsDone;
 
     /// <summary>The operations of the catalog's leader.</summary>
     /// <exception cref="GrainDbException">Nothing is heard of it.</exception>
@@ -219,6 +232,7 @@ internal sealed class CatalogCache : ICatalog
         WriteCondition condition,
         IEnumerable<MetaChange> changes,
         IdempotencyStamp? idempotency,
+        bool mayUseReserve,
         CancellationToken cancellationToken
     )
     {
@@ -226,7 +240,13 @@ internal sealed class CatalogCache : ICatalog
             .Select(change => change.ToWrite())
             .Prepend(MetaChange.Put(MetaRows.CatalogKey, catalog).ToWrite() with { Condition = condition })
             .ToArray();
-        var result = await Router.WriteCatalogAsync(writes, NewWriteId(), idempotency, cancellationToken);
+        var result = await Router.WriteCatalogAsync(
+            writes,
+            NewWriteId(),
+            idempotency,
+            mayUseReserve,
+            cancellationToken
+        );
         if (result.Failure is { Code: not ErrorCode.VersionMismatch } failure)
             throw Failed(failure);
 

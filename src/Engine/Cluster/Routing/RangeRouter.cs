@@ -90,6 +90,7 @@ internal sealed partial class RangeRouter(
         KeyWrite[] rows,
         WriteId id,
         IdempotencyStamp? idempotency,
+        bool mayUseReserve,
         CancellationToken cancellationToken
     ) =>
         RunAsync(
@@ -102,6 +103,7 @@ internal sealed partial class RangeRouter(
                             Idempotency = idempotency,
                             Id = sent.Id,
                             IsRepetition = sent.IsRepetition,
+                            MayUseReserve = mayUseReserve,
                         }
                     ),
             new TimeBudget(time, CatalogWriteTimeout),

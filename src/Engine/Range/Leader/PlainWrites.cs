@@ -46,7 +46,9 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
                     IsRepetition: true,
                     IsMismatch: true
                 );
-                return mustLog ? Propose(refused, [], commit) : proposals.Answer(ToResult(refused), newest.IsProposed);
+                return mustLog
+                    ? Propose(request, refused, [], commit)
+                    : proposals.Answer(ToResult(refused), newest.IsProposed);
             }
 
             nothingToDelete &= writes[i].Kind == WriteKind.Delete && !newest.Exists;
@@ -62,13 +64,14 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
                 new(TransactionId.None, Timestamp.Zero, stamp, first.Exists),
                 writes,
                 commit,
-                ToResult(done)
+                ToResult(done),
+                request.MayUseReserve
             );
 
         // Deleting a missing key changes nothing: the key is absent at this timestamp. But the answer must wait for the
         // proposals on which it depends.
-        return !nothingToDelete ? Propose(done, writes, commit)
-            : mustLog ? Propose(done, [], commit)
+        return !nothingToDelete ? Propose(request, done, writes, commit)
+            : mustLog ? Propose(request, done, [], commit)
             : proposals.Answer(ToResult(done), dependsOnProposal: proposals.HasRecords);
     }
 
@@ -98,7 +101,7 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
         return null;
     }
 
-    private ValueTask<WriteResult> Propose(LoggedWrite logged, KeyWrite[] writes, Timestamp commit)
+    private ValueTask<WriteResult> Propose(RangeWrite request, LoggedWrite logged, KeyWrite[] writes, Timestamp commit)
     {
         // The caller of a repetition learns an outcome only from a record, so a repetition passes like a delete.
         var full = logged.IsRepetition ? leadership.CheckMemory(MemoryLevel.Overfull) : leadership.CheckMemory(writes);
@@ -110,11 +113,16 @@ internal sealed class PlainWrites(Leadership leadership, ProposalQueue proposals
             logged.WriteHead(new PayloadWriter(payload));
         RangeWriteCodec.Encode(writes, commit, payload);
         var type = hasId ? RangeRecordType.WriteWithId : RangeRecordType.Write;
-        return
-            proposals.Propose(type, commit, payload.WrittenSpan, writes, ToResult(logged), logged: logged)
-                is { } proposal
-            ? new(proposal.Task)
-            : new(WriteResult.Failed(proposals.RefusalReason()));
+        var proposal = proposals.Propose(
+            type,
+            commit,
+            payload.WrittenSpan,
+            writes,
+            ToResult(logged),
+            logged: logged,
+            mayUseReserve: request.MayUseReserve
+        );
+        return proposal is null ? new(WriteResult.Failed(proposals.RefusalReason())) : new(proposal.Task);
     }
 
     private WriteResult ToResult(LoggedWrite write) =>

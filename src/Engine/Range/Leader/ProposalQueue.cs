@@ -138,6 +138,10 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="configuration">The configuration in the record; null for none.</param>
     /// <param name="transactional">The transaction record, if it is one.</param>
     /// <param name="logged">The head of the record, if it has a write's id.</param>
+    /// <param name="mayUseReserve">
+    /// Whether the record gives space back, or finishes a step that has no way back. It may use the reserve of a full
+    /// disk, and is sent to full followers, which take what cannot be committed without them.
+    /// </param>
     /// <returns>Null if the log refuses the record; see <see cref="RefusalReason"/>.</returns>
     public Proposal? Propose(
         byte type,
@@ -148,21 +152,30 @@ internal sealed class ProposalQueue(Leadership leadership)
         ThresholdRecord? gcThreshold = null,
         RangeConfiguration? configuration = null,
         TransactionalRecord? transactional = null,
-        LoggedWrite logged = default
+        LoggedWrite logged = default,
+        bool mayUseReserve = false
     )
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
+        mayUseReserve &= !MergingFaults.KeepReserve;
         if (
             type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
             && (
-                leadership.Log!.Room.FullQuorumReason is not null
+                (leadership.Log!.Room.FullQuorumReason is not null && !mayUseReserve)
                 || (WaitsForThreshold && leadership.FullReason is not null)
             )
         )
             return null;
         try
         {
-            var isTaken = leadership.Log!.TryEnqueue(type, timestamp, payload, configuration, out var lsn);
+            var isTaken = leadership.Log!.TryEnqueue(
+                type,
+                timestamp,
+                payload,
+                configuration,
+                out var lsn,
+                mayUseReserve
+            );
             if (_payload.Capacity > KeptPayloadBytes)
                 _payload = new();
             if (!isTaken)

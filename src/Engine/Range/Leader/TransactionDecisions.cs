@@ -383,7 +383,8 @@ public sealed class TransactionDecisions
                 record.Payload,
                 null,
                 ProposalQueue.Done,
-                transactional: record
+                transactional: record,
+                mayUseReserve: Array.Exists(resolutions, FinishesSomething)
             )
             is not { } proposal
         )
@@ -400,6 +401,14 @@ public sealed class TransactionDecisions
 
         return new(proposal.Task);
     }
+
+    /// <summary>
+    /// Whether a decision closes the range, or ends a transaction that this range has already logged. The deletion of a
+    /// keyspace waits for both, so they may use the reserve of a full disk. No new transaction is logged on a full
+    /// disk, so there are only few of them.
+    /// </summary>
+    private bool FinishesSomething(Resolution resolution) =>
+        resolution == Resolution.Closed || resolution.IsSettled || FindPrepared(resolution.Transaction) is not null;
 
     /// <summary>
     /// Returns why a decision cannot come from a correct coordinator. Logging it would stop every replica or make every

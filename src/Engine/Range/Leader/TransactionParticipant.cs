@@ -161,7 +161,8 @@ internal sealed class TransactionParticipant(
         CommitCodec.Head head,
         KeyWrite[] writes,
         Timestamp commit,
-        WriteResult result
+        WriteResult result,
+        bool mayUseReserve = false
     )
     {
         Debug.Assert(_replica.Gate.IsHeldByCurrentThread);
@@ -178,7 +179,15 @@ internal sealed class TransactionParticipant(
             IsForOthers = head.Others.Length > 0,
         };
         if (
-            proposals.Propose(record.Type, commit, record.Payload, writes, result, transactional: record)
+            proposals.Propose(
+                record.Type,
+                commit,
+                record.Payload,
+                writes,
+                result,
+                transactional: record,
+                mayUseReserve: mayUseReserve
+            )
             is not { } proposal
         )
             return new(WriteResult.Failed(proposals.RefusalReason()));

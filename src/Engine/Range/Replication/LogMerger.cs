@@ -17,7 +17,7 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
 {
     private readonly WriteAheadLog _log = replica.Log;
     private readonly WalBatch _batch = new(); // of the current call
-    private Lsn? _refusedAfter; // the last record before those that a full disk has refused
+    private (Lsn Prev, Lsn Last)? _refused; // the records that a full disk has refused last
 
     /// <summary>
     /// Makes the log equal to the sender's from <paramref name="prev"/>, where both agree, to the end of its records.
@@ -112,10 +112,14 @@ internal sealed class LogMerger(RangeReplica replica, LogApplier applier) : IDis
         _batch.AddChecked(records.Span);
 
         // If refused records come again and are still not committed, the others are no quorum for them.
-        var isAwaited = _refusedAfter == prev && committed <= prev;
-        _refusedAfter = prev;
+        // A follower that is behind must take the committed ones before them too.
+        var isAwaited =
+            _refused is { } before
+            && before.Prev == prev
+            && (committed <= prev || (committed < before.Last && before.Last == _batch.Last));
+        _refused = (prev, _batch.Last);
         _log.Allocate(_batch.RecordBytes, RecordRoom.OfSent(records, isAwaited));
-        _refusedAfter = null;
+        _refused = null;
         _log.Append(_batch);
         applier.Keep(prev.Next, _batch.Last, records);
         foreach (var (lsn, configuration) in LogWindow.Configurations(records))

@@ -9,10 +9,11 @@ internal static class RecordRoom
     /// <summary>A follower may take so many bytes of any records before one that it needs.</summary>
     private const int PrecedingBytes = 4096;
 
-    /// <summary>
-    /// For a leader's batch. Nobody has it yet, so all but a threshold and the first record are refused.
-    /// </summary>
-    public static LogRoom OfOwn(WalBatch batch) => Of(batch.Bytes, mayHaveOthers: false) ?? LogRoom.Unreserved;
+    /// <summary>For a leader's batch. Nobody has it yet, so it can still be refused.</summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="mayUseReserve">Whether each of its records was proposed with that permission.</param>
+    public static LogRoom OfOwn(WalBatch batch, bool mayUseReserve) =>
+        Of(batch.Bytes, mayHaveOthers: false) ?? (mayUseReserve ? LogRoom.Awaited : LogRoom.Unreserved);
 
     /// <summary>For a follower. One that was away may lack several first records of leaders, and little else.</summary>
     public static LogRoom OfSent(ReadOnlyMemory<byte> records, bool isAwaited) =>

@@ -123,21 +123,22 @@ public sealed partial class ReplicaAcceptor
     }
 
     /// <summary>Makes sure that the disk has room for an own append.</summary>
-    internal void EnsureRoom(WalBatch batch)
+    internal void EnsureRoom(WalBatch batch, bool mayUseReserve)
     {
+        var room = RecordRoom.OfOwn(batch, mayUseReserve);
         lock (_turn)
         {
             try
             {
-                if (RecordRoom.OfOwn(batch) == LogRoom.LeaderStart)
+                if (room == LogRoom.LeaderStart)
                     Replica.Log.EnsureRoomFromReserve(batch.RecordBytes);
                 else
                     Replica.Log.EnsureRoom(batch.RecordBytes);
             }
-            catch (DiskFullException) when (RecordRoom.OfOwn(batch) == LogRoom.Threshold)
+            catch (DiskFullException) when (room is LogRoom.Threshold or LogRoom.Awaited)
             {
                 // Only now, because the first attempt also shows when a full disk has room again.
-                Replica.Log.Allocate(batch.RecordBytes, LogRoom.Threshold);
+                Replica.Log.Allocate(batch.RecordBytes, room);
             }
         }
     }

@@ -73,7 +73,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
             {
                 // Before any other replica has it: so a record that the own disk cannot take is refused, and its
                 // outcome is certain.
-                _acceptor.EnsureRoom(_flushing);
+                _acceptor.EnsureRoom(_flushing, _flushingMayUseReserve);
                 Send(_flushing);
             }
 
@@ -123,7 +123,7 @@ internal sealed partial class ReplicatedLog : ITurnTaker
             Debug.Assert(_busy && _flushing.IsEmpty, "the batch before is committed, refused or in the pipeline");
             (_flushing, _forming, _step) = (_forming, _flushing, FlushStep.Closed);
             _rest.Left();
-            _flushingSince = _formingSince;
+            (_flushingSince, _flushingMayUseReserve) = (_formingSince, _formingMayUseReserve);
             _sentAt = _time.GetTimestamp();
             return true;
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using GrainDb.Engine.Records;
 using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Replicas;
@@ -47,6 +48,8 @@ internal sealed partial class ReplicatedLog
     private WalBatch _flushing = new();
     private Timestamp _formingSince;
     private Timestamp _flushingSince;
+    private bool _formingMayUseReserve;
+    private bool _flushingMayUseReserve;
     private Lsn _next;
     private Lsn _sealed;
     private Lsn _localDurable;
@@ -139,6 +142,9 @@ internal sealed partial class ReplicatedLog
     /// <param name="payload">Copied.</param>
     /// <param name="configuration">The configuration that the record brings into force at once; null for none.</param>
     /// <param name="lsn">Its position. The observer may learn of it before this call returns.</param>
+    /// <param name="mayUseReserve">
+    /// Whether it may use the reserve of a full disk. Its batch does so only if all records in it may.
+    /// </param>
     /// <returns>
     /// False: a bound is reached, a full disk is being dealt with, or leadership is over. Nothing happened.
     /// </returns>
@@ -147,7 +153,8 @@ internal sealed partial class ReplicatedLog
         Timestamp timestamp,
         ReadOnlySpan<byte> payload,
         RangeConfiguration? configuration,
-        out Lsn lsn
+        out Lsn lsn,
+        bool mayUseReserve = false
     )
     {
         bool start;
@@ -157,7 +164,8 @@ internal sealed partial class ReplicatedLog
             if (_ended is not null || _refusing || !HasRoom(payload.Length))
                 return false;
             if (_forming.IsEmpty)
-                _formingSince = timestamp;
+                (_formingSince, _formingMayUseReserve) = (timestamp, true);
+            _formingMayUseReserve &= mayUseReserve || type == RangeRecordType.GcThreshold;
             _forming.Add(type, flags: 0, Epoch, lsn, timestamp, payload);
             _next = lsn.Next;
             if (configuration is not null)

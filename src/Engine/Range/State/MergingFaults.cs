@@ -34,5 +34,13 @@ internal static class MergingFaults
         // The next range takes the interval while it is being split.
         GrowWhileSplitting = new(),
         // A leader splits its range although that has grown since its descriptor.
-        SplitOutdated = new();
+        SplitOutdated = new(),
+        // A range is sealed or split although the catalog's disks are full.
+        IgnoreFullCatalog = new(),
+        // A range is sealed as soon as the nodes of the next range are up.
+        TrustNextRange = new(),
+        // Records that give space back may not use the reserve of a full disk.
+        KeepReserve = new(),
+        // Nobody splits a keyspace at those of its split keys that are no bounds.
+        LeaveSplitKeys = new();
 }

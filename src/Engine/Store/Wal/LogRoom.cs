@@ -11,7 +11,10 @@ internal enum LogRoom
     /// </summary>
     Sent,
 
-    /// <summary>The same, if the range cannot go on without this follower.</summary>
+    /// <summary>
+    /// The same, if the range cannot go on without this follower. A leader's records that give space back get this
+    /// much too, so that followers with equally full disks can take them.
+    /// </summary>
     Awaited,
 
     /// <summary>A GC threshold, without which no space returns.</summary>

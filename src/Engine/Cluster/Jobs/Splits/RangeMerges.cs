@@ -1,10 +1,13 @@
+using System.Collections.Concurrent;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Ranges;
+using GrainDb.Engine.Routing;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Time;
 using GrainDb.Interfaces.Errors;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Ranges;
 using Microsoft.Extensions.Logging;
 
@@ -19,13 +22,19 @@ internal sealed class RangeMerges(
     INodes nodes,
     ILeaderHost host,
     ICatalog catalog,
+    RangeRouter router,
+    MajorityCheck majorities,
     Elections elections,
     ControlOptions options,
+    TimeProvider time,
     ILogger<RangeMerges> logger
 ) : IJob
 {
     /// <summary>All seals have this subject. Requests wait for a sealed range, so a node seals one at a time.</summary>
     private const string Sealing = "seal";
+
+    /// <summary>When the seal of a range was put off. The catalog's id stands for all ranges.</summary>
+    private readonly ConcurrentDictionary<RangeId, long> _postponedAt = new();
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
@@ -48,7 +57,14 @@ internal sealed class RangeMerges(
             yield return Step(range, range, stopping => GiveAwayAsync(range, seal, stopping));
         }
 
-        if (!isAnySealed && !host.IsLeaving && host.Leaders.FirstOrDefault(each => MayGo(snapshot, each)) is { } empty)
+        foreach (var over in _postponedAt.Where(each => time.GetElapsedTime(each.Value) >= options.SealPause))
+            _postponedAt.TryRemove(over);
+        if (isAnySealed || host.IsLeaving || _postponedAt.ContainsKey(RangeId.Meta))
+            yield break;
+        if (
+            host.Leaders.FirstOrDefault(each => MayGo(snapshot, each) && !_postponedAt.ContainsKey(each.Range)) is
+            { } empty
+        )
             yield return Step(Sealing, empty.Range, stopping => SealAsync(empty, stopping));
     }
 
@@ -64,8 +80,12 @@ internal sealed class RangeMerges(
 
     private async Task SealAsync(RangeLeader leader, CancellationToken stopping)
     {
-        // A range must not be sealed by an old view, or while the catalog cannot take the next step.
-        if (!MayGo(await catalog.RefreshAsync(stopping), leader))
+        if (await FindReadyTakerAsync(leader.Range, stopping) is not { } taker)
+            return;
+
+        // A range must not be sealed by an old view, or while the catalog does not answer.
+        var snapshot = await catalog.RefreshAsync(stopping);
+        if (!MayGo(snapshot, leader) || MergeRules.FindTaker(snapshot, leader.Range)!.Id != taker)
             return;
         var failure = await leader.SealAsync();
         if (leader.Replica.Seal is { } seal)
@@ -74,6 +94,41 @@ internal sealed class RangeMerges(
             elections.AskToCampaign(leader.Range, nodes.Self, ElectionReason.Split); // the next leader finds out
         else if (failure is not null && failure != RangeFailures.NotBare)
             throw new GrainDbException(failure);
+    }
+
+    /// <summary>
+    /// Returns the next range if it serves and has only sound replicas, and the catalog has room for step 2. Otherwise
+    /// the seal would end the service of an interval that works.
+    /// </summary>
+    private async Task<RangeId?> FindReadyTakerAsync(RangeId range, CancellationToken stopping)
+    {
+        // The read comes first: it wakes an idle range, and only a replica that is opened shows that it is broken.
+        RangeDescriptor? taker = null;
+        var read = await router.RunAsync(RequestKind.Read, ReadTakerAsync, options.ElectionTimeout, stopping);
+        if (taker is null)
+            return null;
+        var meta = catalog.Find(RangeId.Meta)!;
+        var facts = await majorities.SurveyAsync(
+            meta.Nodes.Concat(taker.AllReplicas.Select(replica => replica.Node)),
+            stopping
+        );
+        if (StepReadiness.FindFull(meta, facts) is [_, ..])
+            return Postpone(RangeId.Meta);
+        return (read.Failure is null && StepReadiness.AllTakeWrites(taker, facts)) || MergingFaults.TrustNextRange
+            ? taker.Id
+            : Postpone(range);
+
+        // Each attempt looks again, because the next range may be going too.
+        ValueTask<ReadResult> ReadTakerAsync(CatalogSnapshot view) =>
+            (taker = MergeRules.FindTaker(view, range)) is null
+                ? new(ReadResult.Failed(RangeFailures.Invalid($"range {range} stays")))
+                : router.Leader(taker.Id).ReadAsync(new RangeRead(taker.Start, Timestamp.Zero, taker.Generation));
+    }
+
+    private RangeId? Postpone(RangeId range)
+    {
+        _postponedAt[range] = time.GetTimestamp();
+        return null;
     }
 
     private async Task GiveAwayAsync(RangeId range, RangeSeal seal, CancellationToken stopping)

@@ -29,6 +29,7 @@ internal sealed class RangeSplits(
     MetaRequests requests,
     SplitCatalog splitRows,
     CopyRoom room,
+    MajorityCheck majorities,
     Elections elections,
     TimeProvider time,
     ILogger<RangeSplits> logger
@@ -254,6 +255,7 @@ internal sealed class RangeSplits(
         await Task.WhenAll(
             (split.New.Readers ?? []).Select(reader => CreateReaderAsync(reader, request, cancellationToken))
         );
+        await RequireRoomInCatalogAsync(cancellationToken);
         var budget = new TimeBudget(time, CatchUpTimeout);
         while (
             !leader.Configuration.Voters.All(voter =>
@@ -264,6 +266,22 @@ internal sealed class RangeSplits(
             if (!await budget.TryPauseAsync(Round, cancellationToken))
                 throw Failed(ErrorCode.Unavailable, $"not all replicas of range {leader.Range} are up to date");
         }
+    }
+
+    /// <summary>
+    /// The split's first row may have been the last that fitted into the catalog's log. Neither part would serve while
+    /// the catalog refuses the rows that follow the record.
+    /// </summary>
+    private async Task RequireRoomInCatalogAsync(CancellationToken cancellationToken)
+    {
+        var meta = catalog.Find(RangeId.Meta)!;
+        var facts = await majorities.SurveyAsync(meta.Nodes, cancellationToken);
+        if (StepReadiness.LacksRoom(meta, facts))
+            throw Failed(
+                ErrorCode.Unavailable,
+                $"the disk is full on {string.Join(", ", StepReadiness.FindFull(meta, facts))}; "
+                    + "a range is split when a majority of the catalog's voters have room"
+            );
     }
 
     /// <summary>

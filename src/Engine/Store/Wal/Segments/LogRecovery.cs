@@ -59,7 +59,7 @@ internal sealed class LogRecovery(SegmentFiles files, LogEnd end, RangeId range,
         if (!discarded)
             CheckNoOtherFiles();
         DurableDirectory.SyncEntry(files.FileSystem, files.Directory);
-        Segments.Add(files.Create(new(range, incarnation, new(1), Epoch.Zero, Timestamp.Zero), firstSegmentBytes, 0));
+        Segments.Add(files.CreateFirst(new(range, incarnation, new(1), Epoch.Zero, Timestamp.Zero), firstSegmentBytes));
         if (discarded)
             LogDiscard.End(files); // must happen before the first append, or the mark would discard it too
         Created = true;

@@ -31,6 +31,23 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
     public Segment Create(SegmentHeader header, long wantedBytes, long neededBytes) =>
         Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes + NodeReserve());
 
+    /// <summary>
+    /// Creates the first segment of a log. On a full disk it takes one page of the reserve, because a range that nobody
+    /// has used yet must be opened before it can be read or deleted.
+    /// </summary>
+    /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
+    public Segment CreateFirst(SegmentHeader header, long wantedBytes)
+    {
+        try
+        {
+            return Create(header, wantedBytes, neededBytes: 0);
+        }
+        catch (DiskFullException)
+        {
+            return CreateFromReserve(header, neededBytes: 0, LogRoom.Awaited);
+        }
+    }
+
     /// <summary>Creates a small segment, and may use a part of the reserved space.</summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
     public Segment CreateFromReserve(SegmentHeader header, long neededBytes, LogRoom room) =>
