@@ -134,12 +134,14 @@ public static class Verbs
             new DrainVerb(),
             new Command(
                 "keyspace",
-                "Create, list and delete keyspaces, and choose their regions.\nExample: graindb keyspace create orders"
+                "Create, list, split and delete keyspaces, and choose their regions.\n"
+                    + "Example: graindb keyspace create orders"
             )
             {
                 new CreateKeyspaceVerb(),
                 new ListKeyspacesVerb(),
                 new MoveKeyspaceVerb(),
+                new SplitKeyspaceVerb(),
                 new DeleteKeyspaceVerb(),
             },
             new Command("keys", "Manage API keys, and read the audit log.\nExample: graindb keys list")

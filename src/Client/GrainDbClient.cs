@@ -266,6 +266,33 @@ public sealed class GrainDbClient : IDisposable
         ));
     }
 
+    /// <summary>
+    /// Names the keys at which a strong keyspace is split, and stays split although its ranges are empty. They replace
+    /// all that were named before. New splits follow in the background.
+    /// </summary>
+    /// <param name="name">Its name. It must be partitioned by range, which is the default.</param>
+    /// <param name="splitKeys">Up to 4 095 keys in any order; empty to name none.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="GrainDbException">
+    /// It failed. The code is <c>keyspace_not_found</c> if there is none.
+    /// </exception>
+    public async Task SetSplitKeysAsync(
+        string name,
+        IEnumerable<Key> splitKeys,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(splitKeys);
+        var call = Call.Write(
+            HttpMethod.Patch,
+            $"/v1/keyspaces/{UrlPath.Segment(name)}",
+            body: KeyspaceRequest.WriteSplitKeys(splitKeys),
+            mediaType: "application/json"
+        );
+        (await _transport.SendAsync(call.Named("set_split_keys", name), cancellationToken)).Require();
+    }
+
     /// <summary>Deletes a keyspace with all its keys and their history.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="cancellationToken">Ends the call.</param>

@@ -93,6 +93,31 @@ public sealed class LocalDatabase
     public Task<IReadOnlyList<KeyspaceDescriptor>> ListKeyspacesAsync(CancellationToken cancellationToken = default) =>
         _node.RunAsync(async () => await _node.Keyspaces.ListAsync(cancellationToken), cancellationToken);
 
+    /// <summary>
+    /// Names the keys at which a strong keyspace is split, and stays split although its ranges are empty. They replace
+    /// all that were named before, and may come in any order. New splits follow in the background.
+    /// </summary>
+    /// <exception cref="GrainDbException">
+    /// There is no such keyspace, it is not partitioned by range, or the database did not answer.
+    /// </exception>
+    public async Task SetSplitKeysAsync(
+        string name,
+        IEnumerable<string> splitKeys,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(splitKeys);
+        KeyspaceBinder.CheckName(name);
+        List<byte[]> keys = [.. splitKeys.Distinct(StringComparer.Ordinal).Select(KeyText.Encode)];
+        keys.Sort((left, right) => left.AsSpan().SequenceCompareTo(right));
+        var patch = new KeyspacePatch(Retention: null) { SplitKeys = keys };
+        await _node.RunAsync(
+            async () => await _node.Keyspaces.UpdateAsync(name, patch, cancellationToken),
+            cancellationToken
+        );
+    }
+
     /// <summary>Deletes a keyspace with all its keys and their history.</summary>
     /// <exception cref="GrainDbException">There is no such keyspace, or the database did not answer.</exception>
     public async Task DeleteKeyspaceAsync(string name, CancellationToken cancellationToken = default)

@@ -56,6 +56,24 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
     }
 
     [Fact]
+    public async Task A_keyspace_gets_split_keys_in_any_order_and_can_still_be_created_as_before()
+    {
+        await _user.SucceedsAsync("keyspace", "create", "months");
+
+        var split = await _user.SucceedsAsync("keyspace", "split", "months", "--at", "m", "--at", "c");
+
+        Assert.Equal("Keyspace months has 2 split keys.\n", split.Text);
+        Assert.Contains("""["c","m"]""", await CreateAgainAsync(), StringComparison.Ordinal);
+        await _user.FailsAsync(2, "--none", "keyspace", "split", "months");
+        await _user.SucceedsAsync("keyspace", "split", "months", "--none");
+        Assert.Contains("\"splitKeys\":[]", await CreateAgainAsync(), StringComparison.Ordinal);
+        await _user.SucceedsAsync("keyspace", "delete", "months", "--confirm", "months");
+
+        async Task<string> CreateAgainAsync() =>
+            (await _user.SucceedsAsync("keyspace", "create", "months", "--json")).Text;
+    }
+
+    [Fact]
     public async Task A_plan_shows_what_a_new_node_would_get() =>
         Assert.Matches(
             @"\nextra +- +[45]\d\.\d% +\d+ replicas, .* nothing\n",

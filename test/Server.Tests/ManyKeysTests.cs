@@ -66,6 +66,18 @@ public sealed class ManyKeysTests(UserSilo silo) : IClassFixture<UserSilo>
     }
 
     [Fact]
+    public async Task Split_keys_may_come_in_any_order()
+    {
+        await silo.Db.CreateKeyspaceAsync("months", Token);
+
+        await silo.Db.SetSplitKeysAsync("months", ["m", "c", "m"], Token);
+
+        var months = (await silo.Db.ListKeyspacesAsync(Token)).Single(keyspace => keyspace.Name == "months");
+        Assert.Equal(["c"u8.ToArray(), "m"u8.ToArray()], months.SplitKeys);
+        await silo.Db.DeleteKeyspaceAsync("months", Token);
+    }
+
+    [Fact]
     public async Task Updates_at_the_same_time_all_count_and_keep_the_expiry_of_the_first()
     {
         var first = await _numbers.UpdateAsync("updated", _ => 1, TimeSpan.FromHours(1), Token);

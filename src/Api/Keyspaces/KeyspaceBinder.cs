@@ -113,8 +113,8 @@ internal static class KeyspaceBinder
             : KeyspaceDescriptor.DefaultReplicationFactor;
 
     /// <summary>
-    /// Converts a body to a change. Only the number of replicas, retention, default isolation and regions can change;
-    /// of a system keyspace only the regions.
+    /// Converts a body to a change. Only the number of replicas, retention, default isolation, regions and split keys
+    /// can change; of a system keyspace only the regions.
     /// </summary>
     public static KeyspacePatch BindPatch(string name, KeyspaceBody body)
     {
@@ -127,7 +127,6 @@ internal static class KeyspaceBinder
             { Family: not null } => "family",
             { Partitioning: not null } => "partitioning",
             { Partitions: not null } => "partitions",
-            { SplitKeys: not null } => "splitKeys",
             { Conflict: not null } => "conflict",
             { Sloppy: not null } => "sloppy",
             _ => null,
@@ -135,12 +134,13 @@ internal static class KeyspaceBinder
         if (fixedMember is not null)
             throw BadInput.Request(
                 $"{fixedMember} is fixed when the keyspace is created; "
-                    + "only replicationFactor, retention, defaultIsolation and regions can change."
+                    + "only replicationFactor, retention, defaultIsolation, regions and splitKeys can change."
             );
         return
-            body.Retention is null && body.DefaultIsolation is null && body.ReplicationFactor is null && regions is null
+            body is { Retention: null, DefaultIsolation: null, ReplicationFactor: null, SplitKeys: null }
+            && regions is null
             ? throw BadInput.Request(
-                "The body changes nothing; give replicationFactor, retention, defaultIsolation or regions."
+                "The body changes nothing; give replicationFactor, retention, defaultIsolation, regions or splitKeys."
             )
             : new KeyspacePatch(
                 body.Retention is null
@@ -158,6 +158,7 @@ internal static class KeyspaceBinder
                     ? Bounded("replicationFactor", factor, KeyspaceLimits.MaxReplicationFactor)
                     : null,
                 Regions = regions,
+                SplitKeys = body.SplitKeys is null ? null : BindSplitKeys(body.SplitKeys, KeyspacePartitioning.Range),
             };
     }
 

@@ -7,8 +7,8 @@ using GrainDb.Interfaces.Transactions;
 namespace GrainDb.Api.Keyspaces;
 
 /// <summary>
-/// The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation and
-/// regions.
+/// The configuration of a keyspace. <c>PATCH</c> accepts only replicationFactor, retention, defaultIsolation,
+/// regions and splitKeys.
 /// </summary>
 public sealed record KeyspaceBody
 {
@@ -49,7 +49,8 @@ public sealed record KeyspaceBody
 
     [Description(
         "Keys at which a range-partitioned keyspace is split, ascending. Each is a string, or {\"key64\": "
-            + "…} for arbitrary bytes."
+            + "…} for arbitrary bytes. These splits stay although their ranges are empty. "
+            + "Can be changed later: the new list replaces the old one."
     )]
     public IReadOnlyList<SplitKey>? SplitKeys { get; init; }
 

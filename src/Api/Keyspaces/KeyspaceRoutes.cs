@@ -68,8 +68,9 @@ internal static class KeyspaceRoutes
             .WithName("patchKeyspace")
             .WithSummary("Change a keyspace")
             .WithDescription(
-                "Changes replication factor, retention, default isolation or regions. "
-                    + "Everything else is fixed at creation. New regions begin an operation."
+                "Changes replication factor, retention, default isolation, regions or split keys. "
+                    + "Everything else is fixed at creation. New regions begin an operation. "
+                    + "Ranges are split at new split keys in the background."
             )
             .WithPath("name", "Its name.")
             .WithJsonBody(typeof(KeyspaceBody), required: true)

@@ -12,7 +12,7 @@ public sealed record KeyspaceView(
     string Name,
     [property: ClosedSet(typeof(KeyspaceFamily))] string Family,
     [property: ClosedSet(typeof(KeyspacePartitioning))] string Partitioning,
-    [property: Description("Ranges at its creation. /v1/ranges has the present ones.")] int Partitions,
+    [property: Description("Ranges that its configuration asks for. /v1/ranges has the present ones.")] int Partitions,
     int ReplicationFactor,
     [property: Description("How long old versions stay readable; null for an eventual keyspace, which keeps none.")]
         string? Retention,

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace GrainDb.Client.Wire;
 
-/// <summary>The body that creates a keyspace.</summary>
+/// <summary>The bodies that create and change a keyspace.</summary>
 internal static class KeyspaceRequest
 {
     /// <param name="policy">The conflict policy of an eventual keyspace; null for a strong one.</param>
@@ -21,6 +21,15 @@ internal static class KeyspaceRequest
                 ? new JsonObject { ["home"] = regions[0], ["readers"] = List(regions.Skip(1)) }
                 : List(regions);
         return Encoding.UTF8.GetBytes(body.ToJsonString());
+    }
+
+    /// <summary>The body that replaces a keyspace's split keys. The server wants them sorted and distinct.</summary>
+    public static byte[] WriteSplitKeys(IEnumerable<Key> keys)
+    {
+        List<Key> sorted = [.. keys.Distinct()];
+        sorted.Sort((left, right) => left.Bytes.Span.SequenceCompareTo(right.Bytes.Span));
+        var list = new JsonArray([.. sorted.Select(key => new JsonObject { ["key64"] = key.ToBase64() })]);
+        return Encoding.UTF8.GetBytes(new JsonObject { ["splitKeys"] = list }.ToJsonString());
     }
 
     /// <summary>The conflict policy of a kind; null for a strong keyspace.</summary>

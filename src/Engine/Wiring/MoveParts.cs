@@ -58,13 +58,14 @@ internal sealed class MoveParts
             time,
             host.Log<RangeMerges>()
         );
+        var missingSplits = new MissingSplits(leaders, Splits, host.Log<RangeSplits>());
         var balancing = new BalancerOptions(host.Settings.BalanceAfter);
         Jobs =
         [
             new Balancer(nodes, catalog, Sizes, partitions, Rules, elections, balancing, time, host.Log<Balancer>()),
             new StrayReplicas(nodes, store, catalog, time, host.Log<Balancer>()),
             new RangeDemands(nodes, leaders, store, elections, host.Control, time),
-            .. host.Control.MergesRanges ? [merges] : Array.Empty<IJob>(),
+            .. host.Control.MergesRanges ? [merges, missingSplits] : Array.Empty<IJob>(),
         ];
         Loops =
         [

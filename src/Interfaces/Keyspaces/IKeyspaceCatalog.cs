@@ -28,6 +28,12 @@ public sealed record KeyspacePatch(TimeSpan? Retention, IsolationLevel? DefaultI
     /// The new regions, which replace all rules; null to keep them. Ranges are split and moved in the background.
     /// </summary>
     public KeyspaceRegions? Regions { get; init; }
+
+    /// <summary>
+    /// The new split keys, ascending, which replace all earlier ones; null to keep them. Where a key is no bound of
+    /// ranges yet, its range is split in the background.
+    /// </summary>
+    public IReadOnlyList<byte[]>? SplitKeys { get; init; }
 }
 
 /// <summary>
@@ -57,7 +63,7 @@ public interface IKeyspaceCatalog
         CancellationToken cancellationToken
     );
 
-    /// <summary>Changes retention, default isolation, replication factor or regions.</summary>
+    /// <summary>Changes retention, default isolation, replication factor, regions or split keys.</summary>
     /// <param name="name">The keyspace.</param>
     /// <param name="patch">The change.</param>
     /// <param name="idempotency">

@@ -49,7 +49,7 @@ public sealed record KeyspaceDescriptor
     [Id(2)]
     public KeyspacePartitioning Partitioning { get; init; }
 
-    /// <summary>Number of ranges that its creation asked for. Rules by prefix add more.</summary>
+    /// <summary>Number of ranges that its configuration asks for. Splits and rules by prefix add more.</summary>
     [Id(3)]
     public int Partitions { get; init; } = 1;
 
@@ -63,7 +63,7 @@ public sealed record KeyspaceDescriptor
     [Id(5)]
     public TimeSpan Retention { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>User keys at which a range-partitioned keyspace was split at creation, ascending.</summary>
+    /// <summary>User keys at which a range-partitioned keyspace is split and stays split, ascending.</summary>
     [Id(6)]
     public IReadOnlyList<byte[]> SplitKeys { get; init; } = [];
 
@@ -125,6 +125,13 @@ public sealed record KeyspaceDescriptor
     /// </summary>
     [Id(17), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Timestamp LedAfter { get; init; }
+
+    /// <summary>
+    /// A digest of the split keys of its creation, so that the same request to create it still succeeds. Null until
+    /// <see cref="SplitKeys"/> are changed. A request to create a keyspace ignores it.
+    /// </summary>
+    [Id(18), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? FirstSplitKeysDigest { get; init; }
 
     /// <summary>Whether clients may not write it.</summary>
     public bool IsSystem => Name.StartsWith("system.", StringComparison.Ordinal);

@@ -81,6 +81,7 @@ internal sealed class FakeCatalog : IKeyspaceCatalog
                 {
                     Retention = patch.Retention ?? old.Retention,
                     DefaultIsolation = patch.DefaultIsolation ?? old.DefaultIsolation,
+                    SplitKeys = patch.SplitKeys ?? old.SplitKeys,
                     Generation = old.Generation + 1,
                 };
                 return new KeyspaceChange(_keyspaces[name], Created: false, IsRepeated: false);

@@ -251,7 +251,8 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
             var body in new[]
             {
                 """{"partitions":2}""",
-                """{"retention":"7d","splitKeys":[]}""",
+                """{"retention":"7d","partitioning":"hash"}""",
+                """{"splitKeys":["b","a"]}""",
                 "{}",
                 """{"retention":"0s"}""",
             }
@@ -268,6 +269,22 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
             await _server.SendJsonAsync(HttpMethod.Patch, "/v1/keyspaces/none", """{"retention":"7d"}"""),
             ErrorCode.KeyspaceNotFound
         );
+    }
+
+    [Theory]
+    [InlineData("""["b",{"key64":"_w"}]""")]
+    [InlineData("[]")]
+    public async Task Split_keys_can_be_replaced(string keys)
+    {
+        await PutAsync("orders", """{"splitKeys":["m"]}""");
+
+        var changed = await _server.SendJsonAsync(
+            HttpMethod.Patch,
+            "/v1/keyspaces/orders",
+            $$"""{"splitKeys":{{keys}}}"""
+        );
+
+        Assert.Equal(keys, (await ApiServer.ReadJsonAsync(changed)).GetProperty("splitKeys").GetRawText());
     }
 
     [Fact]

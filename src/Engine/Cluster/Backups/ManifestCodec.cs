@@ -119,6 +119,7 @@ internal static partial class ManifestCodec
             keyspace.RestoredTo.ToString()
         )
         {
+            FirstSplitKeysDigest = keyspace.FirstSplitKeysDigest,
             Regions = keyspace.Regions is { } regions ? Encode(regions) : null,
             Indexes = keyspace
                 .Indexes?.Select(index => new SavedIndex(index.Name, index.Prefix, index.Suffix, index.Fields))
@@ -143,6 +144,7 @@ internal static partial class ManifestCodec
             Partitioning = keyspace.Partitioning,
             Partitions = keyspace.Partitions,
             SplitKeys = keyspace.SplitKeys,
+            FirstSplitKeysDigest = keyspace.FirstSplitKeysDigest,
             ReplicationFactor = keyspace.ReplicationFactor,
             HasDefaultReplicationFactor = keyspace.HasDefaultReplicationFactor,
             Retention = keyspace.Retention,
@@ -253,6 +255,9 @@ internal static partial class ManifestCodec
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public IReadOnlyList<SavedIndex>? Indexes { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? FirstSplitKeysDigest { get; init; }
     }
 
     private sealed record SavedIndex(string Name, byte[] Prefix, byte[] Suffix, string Fields);

@@ -156,6 +156,12 @@ internal sealed class CatalogSnapshot
     /// <summary>Null unless the database was restored as a whole.</summary>
     public RestoredFromRow? RestoredFrom { get; }
 
+    /// <summary>The ranges that are still to be split, because the split keys of their keyspace have changed.</summary>
+    public IEnumerable<RangeId> RangesWithSplitKeys =>
+        KeyspaceRows
+            .Where(row => row is { State: KeyspaceState.Active, Keyspace.FirstSplitKeysDigest: not null })
+            .SelectMany(row => FindKeyspace(row.Keyspace.Name)!.MissingBounds.Select(keys => keys.Key));
+
     public bool HasBackupSchedule => Members.Any(node => node.Settings?.ContainsKey("BackupEvery") == true);
 
     /// <summary>The deleted keyspaces that wait for a backup.</summary>

@@ -55,6 +55,12 @@ internal sealed class KeyspaceMap : IKeyspaceRoutes
     public IReadOnlyList<CatalogIndex> Indexes =>
         field ??= [.. (Keyspace.Indexes ?? []).Select(index => new CatalogIndex(Keyspace, index))];
 
+    /// <summary>The split keys that are no bounds yet, ascending, by the ranges in which they lie.</summary>
+    public ILookup<RangeId, byte[]> MissingBounds =>
+        field ??= Keyspace
+            .SplitKeys.Where(key => !Find(key).Start.AsSpan().SequenceEqual(key))
+            .ToLookup(key => Find(key).Id);
+
     public ReadOnlyMemory<byte> RoutingKeyOf(ReadOnlyMemory<byte> key) => RoutingKey.Of(Keyspace.Partitioning, key);
 
     /// <summary>

@@ -87,6 +87,9 @@ internal sealed record ControlOptions
     /// <summary>How long a seal waits after the next range or the catalog was not ready for it.</summary>
     public TimeSpan SealPause { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether empty ranges go. Only simulations that follow each range to the end turn it off.</summary>
+    /// <summary>
+    /// Whether empty ranges go, and new split keys become bounds. Only simulations that follow each range to the end
+    /// turn it off.
+    /// </summary>
     public bool MergesRanges { get; init; } = true;
 }

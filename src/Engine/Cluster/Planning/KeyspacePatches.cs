@@ -20,7 +20,14 @@ internal static class KeyspacePatches
             && (
                 name == SystemKeyspaces.Meta
                 || SystemNames.HasEntries(name)
-                || patch is not { Regions: not null, Retention: null, DefaultIsolation: null, ReplicationFactor: null }
+                || patch
+                    is not {
+                        Regions: not null,
+                        Retention: null,
+                        DefaultIsolation: null,
+                        ReplicationFactor: null,
+                        SplitKeys: null
+                    }
             )
         )
             throw Failed(ErrorCode.Forbidden, $"keyspace '{name}' belongs to the system");
@@ -33,6 +40,8 @@ internal static class KeyspacePatches
             Regions = patch.Regions is { } regions ? regions with { IsPinned = existing.IsSystem } : existing.Regions,
             Generation = existing.Generation + 1,
         };
+        if (patch.SplitKeys is { } splitKeys)
+            changed = WithSplitKeys(snapshot, changed, splitKeys);
         if ((existing.IsSystem ? RegionRules.Check(changed) : KeyspaceRules.Check(changed)) is { } invalid)
             throw new GrainDbException(invalid);
         IndexRows.RequireOneRule(changed);
@@ -81,6 +90,39 @@ internal static class KeyspacePatches
                 ReplicationFactor = RegionRules.DefaultFactor(RegionRings.Of(snapshot), keyspace.Regions!),
             }
             : keyspace;
+    }
+
+    private static KeyspaceDescriptor WithSplitKeys(
+        CatalogSnapshot snapshot,
+        KeyspaceDescriptor keyspace,
+        IReadOnlyList<byte[]> splitKeys
+    )
+    {
+        if (keyspace.Family == KeyspaceFamily.Eventual)
+            throw Failed(
+                ErrorCode.UnsupportedForFamily,
+                $"splitKeys: keyspace '{keyspace.Name}' is eventual, so its partitions are fixed"
+            );
+        if (keyspace.Partitioning == KeyspacePartitioning.Hash)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"splitKeys: only with partitioning 'range', and keyspace '{keyspace.Name}' has 'hash'"
+            );
+        if (splitKeys.Count >= KeyspaceLimits.MaxPartitions)
+            throw Failed(
+                ErrorCode.InvalidRequest,
+                $"splitKeys has {splitKeys.Count} keys; the limit is {KeyspaceLimits.MaxPartitions - 1}"
+            );
+
+        // An earlier node would drop the digest when it writes the row, and would not split at the new keys.
+        if (!snapshot.AllNodesKnow(NodeRow.FormatOf060))
+            throw Failed(ErrorCode.Unavailable, "splitKeys can be changed when all nodes run 0.6.0 or later");
+        return keyspace with
+        {
+            SplitKeys = splitKeys,
+            Partitions = splitKeys.Count + 1,
+            FirstSplitKeysDigest = keyspace.FirstSplitKeysDigest ?? KeyspaceRules.DigestOf(keyspace.SplitKeys),
+        };
     }
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
@@ -25,7 +27,7 @@ internal static partial class KeyspaceRules
 
     /// <summary>
     /// Whether the existing keyspace has the wanted configuration. Without a wanted replication factor or wanted
-    /// regions, any match.
+    /// regions, any match. The split keys may be the present ones, or those of its creation.
     /// </summary>
     /// <remarks>
     /// The regions of a system keyspace are not compared, because the database changes them by itself.
@@ -33,7 +35,7 @@ internal static partial class KeyspaceRules
     public static bool SameConfiguration(KeyspaceDescriptor existing, KeyspaceDescriptor wanted) =>
         existing.Family == wanted.Family
         && existing.Partitioning == wanted.Partitioning
-        && existing.Partitions == wanted.Partitions
+        && (HasSameBounds(existing, wanted) || HadSameBounds(existing, wanted))
         && (
             wanted.ReplicationFactor == KeyspaceDescriptor.DefaultReplicationFactor
             || existing.ReplicationFactor == wanted.ReplicationFactor
@@ -42,7 +44,19 @@ internal static partial class KeyspaceRules
         && existing.Retention == wanted.Retention
         && existing.Conflict == wanted.Conflict
         && existing.Sloppy == wanted.Sloppy
-        && existing.DefaultIsolation == wanted.DefaultIsolation
+        && existing.DefaultIsolation == wanted.DefaultIsolation;
+
+    /// <summary>See <see cref="KeyspaceDescriptor.FirstSplitKeysDigest"/>. Rows and backups store it.</summary>
+    public static string DigestOf(IEnumerable<byte[]> splitKeys) =>
+        Convert.ToHexStringLower(
+            SHA256.HashData(Encoding.ASCII.GetBytes(string.Join(',', splitKeys.Select(Convert.ToHexStringLower))))
+        );
+
+    private static bool HadSameBounds(KeyspaceDescriptor existing, KeyspaceDescriptor wanted) =>
+        existing.FirstSplitKeysDigest is { } first && first == DigestOf(wanted.SplitKeys);
+
+    private static bool HasSameBounds(KeyspaceDescriptor existing, KeyspaceDescriptor wanted) =>
+        existing.Partitions == wanted.Partitions
         && existing.SplitKeys.Count == wanted.SplitKeys.Count
         && existing.SplitKeys.Zip(wanted.SplitKeys).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second));
 

@@ -48,9 +48,17 @@ internal static class MergeRules
     public static Timestamp ThresholdFor(CatalogSnapshot snapshot, RangeDescriptor taker) =>
         Timestamp.Later(taker.SplitAt, snapshot.FindKeyspace(taker.Keyspace)!.Keyspace.CreatedAt).Next;
 
-    /// <summary>Whether the keyspace was created with a range at a key, or its rules need one there.</summary>
+    /// <summary>Whether the keyspace's split keys, partitions or rules ask for a range at a key.</summary>
     public static bool IsFixedStart(KeyspaceDescriptor keyspace, byte[] key) =>
         Array.BinarySearch(FixedStarts.GetValue(keyspace, KeyspacePlacement.Starts), key, RuleCuts.KeyOrder) >= 0;
+
+    /// <summary>
+    /// Whether no change of the keyspace can give a bound up. A lost part of the catalog may have changed the split
+    /// keys or the rules, so a recovery cannot rely on those.
+    /// </summary>
+    public static bool IsPermanentStart(KeyspaceDescriptor keyspace, byte[] key) =>
+        (keyspace.Partitioning == KeyspacePartitioning.Hash || SystemNames.HasOwnData(keyspace.Name))
+        && IsFixedStart(keyspace, key);
 
     /// <summary>
     /// The one write that gives a sealed range's interval to the range that follows it now. Nothing else serves those

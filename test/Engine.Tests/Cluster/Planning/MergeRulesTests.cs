@@ -136,26 +136,40 @@ public sealed class MergeRulesTests
     [Fact]
     public void After_a_lost_catalog_a_recovery_looks_for_missing_keys_in_the_next_range()
     {
-        _catalog.Write(Recovered());
+        var plan = PlanAfterLostCatalog();
         var next = At("p");
-        var remains = new ReplicaRemains(
-            next.Id,
-            next.Replicas[0],
-            new(1),
-            new(1),
-            default,
-            new(next.Replicas, []),
-            CanVote: true,
-            []
-        );
-        StrandedRange[] stranded = [new(At("d"), [], null), new(At("h"), [], null), new(next, [], remains)];
-        var plan = new RecoveryPlan(Snapshot, new([], null), new Dictionary<string, Interfaces.Nodes.NodeReport>());
+        StrandedRange[] stranded = [new(At("d"), [], null), new(At("h"), [], null), WithSource(next)];
 
         Assert.Equal([next.Id], plan.FindAncestors(At("d"), stranded));
 
         // A sealed replica is no reason to leave them there. But a successor may have deleted them since.
         Assert.Equal([next.Id], plan.FindTaker(At("d"), stranded));
         Assert.Empty(plan.FindTaker(At("d") with { Id = new(Snapshot.Catalog.SkippedFrom![^1] + 1) }, stranded));
+    }
+
+    [Fact]
+    public void A_recovery_also_looks_behind_a_split_key_because_the_lost_catalog_may_have_given_it_up() =>
+        Assert.Equal([At("t").Id], PlanAfterLostCatalog().FindTaker(At("p"), [WithSource(At("t"))]));
+
+    private static StrandedRange WithSource(RangeDescriptor range)
+    {
+        var remains = new ReplicaRemains(
+            range.Id,
+            range.Replicas[0],
+            new(1),
+            new(1),
+            default,
+            new(range.Replicas, []),
+            CanVote: true,
+            []
+        );
+        return new(range, [], remains);
+    }
+
+    private RecoveryPlan PlanAfterLostCatalog()
+    {
+        _catalog.Write(Recovered());
+        return new(Snapshot, new([], null), new Dictionary<string, Interfaces.Nodes.NodeReport>());
     }
 
     private static string Text(byte[] key) => Encoding.UTF8.GetString(key);

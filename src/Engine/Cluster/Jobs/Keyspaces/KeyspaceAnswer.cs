@@ -6,8 +6,8 @@ namespace GrainDb.Engine.Jobs.Keyspaces;
 
 /// <summary>
 /// What is stored with the stamp of a change of a keyspace: its row as the change left it, so that a repetition gets
-/// the original answer. The split keys are left out where they would exceed the bound; they are fixed at creation and
-/// can be had from elsewhere.
+/// the original answer. The split keys are left out where they would exceed the bound. A repetition then gets those
+/// of its request, or else those that the keyspace has now.
 /// </summary>
 internal static class KeyspaceAnswer
 {

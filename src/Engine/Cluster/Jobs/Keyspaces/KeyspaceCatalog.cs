@@ -86,6 +86,7 @@ internal sealed class KeyspaceCatalog(
             {
                 RestoredTo = default,
                 Indexes = null,
+                FirstSplitKeysDigest = null,
             },
             KeyspacePlacement.Starts(keyspace),
             idempotency,
@@ -192,7 +193,10 @@ internal sealed class KeyspaceCatalog(
                 var snapshot = await catalog.RefreshAsync(cancellationToken);
                 if (repeated is { } original)
                     return Updated(
-                        KeyspaceAnswer.Decode(original, snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []),
+                        KeyspaceAnswer.Decode(
+                            original,
+                            patch.SplitKeys ?? snapshot.FindKeyspace(name)?.Keyspace.SplitKeys ?? []
+                        ),
                         patch,
                         isRepeated: true
                     );

@@ -240,6 +240,7 @@ internal sealed class Balancer(
                 )
                 .Select(move => move.Range.Value)
                 .Union(RuleProgress.FindUncut(snapshot).Select(range => range.Id.Value))
+                .Union(snapshot.RangesWithSplitKeys.Select(range => range.Value))
                 .OrderBy(range => range <= _lastWoken)
                 .ThenBy(range => range)
                 .Take(MaxWoken),

@@ -178,7 +178,7 @@ internal sealed class RecoveryPlan(
         snapshot.Catalog.SkippedFrom is [.., var skipped]
         && range.Id.Value < skipped
         && range is { Start: [_, ..], End: { } end }
-        && !MergeRules.IsFixedStart(snapshot.FindKeyspace(range.Keyspace)!.Keyspace, end)
+        && !MergeRules.IsPermanentStart(snapshot.FindKeyspace(range.Keyspace)!.Keyspace, end)
             ? stranded
                 .Where(each => each.Source is not null && each.Range.Keyspace == range.Keyspace)
                 .Select(each => each.Range)
