@@ -28,6 +28,8 @@ public sealed class MergeTests
         nameof(MergingFaults.AdmitOldWrites),
     ];
 
+    public static TheoryData<MergeScenario> Scenarios => new(Enum.GetValues<MergeScenario>());
+
     [Fact]
     public void No_seed_breaks_a_promise()
     {
@@ -62,13 +64,32 @@ public sealed class MergeTests
         );
     }
 
+    [Theory]
+    [MemberData(nameof(Scenarios))]
+    public void A_scenario_keeps_its_promises_on_one_node_and_on_three(MergeScenario scenario) =>
+        Assert.All([1, 2], seed => Assert.Null(MergeScenarios.One(scenario, seed, Trace.None)));
+
+    [Theory]
+    [InlineData(nameof(MergingFaults.KeepReserve), MergeScenario.DeleteOnFullDisks, "a shorter retention")]
+    [InlineData(nameof(MergingFaults.IgnoreFullCatalog), MergeScenario.SplitBesideFullCatalog, "a range is split")]
+    [InlineData(nameof(MergingFaults.IgnoreFullCatalog), MergeScenario.EmptyBesideFullCatalog, "ends the reads")]
+    [InlineData(nameof(MergingFaults.TrustNextRange), MergeScenario.BrokenNextRange, "merged into a broken one")]
+    [InlineData(nameof(MergingFaults.LeaveSplitKeys), MergeScenario.KeptSplits, "the bounds are bcd,")]
+    public void A_scenario_notices_its_error(string error, MergeScenario scenario, string property)
+    {
+        using var made = DeliberateErrors.Make(typeof(MergingFaults), error);
+
+        Assert.Contains(property, MergeScenarios.One(scenario, seed: 2, Trace.None), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Every_error_has_a_seed()
     {
-        var named = typeof(MergeTests)
-            .GetMethod(nameof(An_error_is_noticed))!
-            .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
-            .Select(data => (string)((InlineDataAttribute)data).Data[0]!);
+        var named = ((string[])[nameof(An_error_is_noticed), nameof(A_scenario_notices_its_error)])
+            .SelectMany(test => typeof(MergeTests).GetMethod(test)!.GetCustomAttributes(inherit: false))
+            .OfType<InlineDataAttribute>()
+            .Select(data => (string)data.Data[0]!)
+            .Distinct();
         Assert.Equal(DeliberateErrors.NamesIn(typeof(MergingFaults)).Except(NotHere).Order(), named.Order());
     }
 }

@@ -72,6 +72,13 @@ internal sealed class SmallDisk : IDisposable
         }
     }
 
+    /// <summary>Takes all but so much of the space that is left.</summary>
+    public void FillUpTo(int freeMegabytes)
+    {
+        var bytes = new DriveInfo(_directory).AvailableFreeSpace - ((long)freeMegabytes * Megabyte);
+        File.OpenHandle(Ballast, FileMode.CreateNew, FileAccess.Write, preallocationSize: bytes).Dispose();
+    }
+
     /// <summary>Gives it back.</summary>
     public void Free() => File.Delete(Ballast);
 

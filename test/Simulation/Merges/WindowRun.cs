@@ -1,5 +1,7 @@
 using GrainDb.Engine.Catalog;
+using GrainDb.Engine.Control;
 using GrainDb.Engine.State;
+using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Queries;
 using GrainDb.Interfaces.Ranges;
 using GrainDb.Simulation.Adversaries;
@@ -18,7 +20,8 @@ internal sealed record WindowRunResult(string? Violation, int Seals);
 
 /// <summary>
 /// A window slides over the keys, and is split at its head. All clocks jump by an hour about every second, so the
-/// ranges behind it become empty and go. Meanwhile things break, above all right after a seal.
+/// ranges behind it become empty and go. Meanwhile things break, above all right after a seal. Each seed
+/// then runs one <see cref="MergeScenario"/>.
 /// </summary>
 internal sealed class WindowRun
 {
@@ -53,6 +56,7 @@ internal sealed class WindowRun
             Profile.WithUsualTimes(seed % 4 == 0 ? 4 : 3) with
             {
                 MergesRanges = true,
+                Control = ControlOptions.Default with { SealPause = TimeSpan.FromSeconds(0.3) },
                 CatalogVoters = 3,
                 Capacity = new RangeCapacity { ProtectionScale = 0.003 },
                 HasRuns = random.Next(5) == 0,
@@ -61,7 +65,8 @@ internal sealed class WindowRun
             }
         );
         var seals = cluster.HasFailed ? 0 : new WindowRun(cluster).Run();
-        return new(world.Failures.FirstOrDefault(), seals);
+        var scenario = random.GetItems(Enum.GetValues<MergeScenario>(), 1)[0];
+        return new(world.Failures.FirstOrDefault() ?? MergeScenarios.One(scenario, seed, trace), seals);
     }
 
     private int Run()
@@ -176,6 +181,8 @@ internal sealed class WindowRun
 
         if (next is not [])
             Sometimes(() => Split(_cluster.Any(next[1..].Append($"{next[0]}+"))));
+        if (_random.Next(4) == 0)
+            Sometimes(() => KeepBound(end));
         Sometimes(() => Break(_random.Next(2) == 0 ? sealer : _cluster.Any(_cluster.Machines)));
 
         // As often after about a message's time as after an election's.
@@ -184,6 +191,16 @@ internal sealed class WindowRun
             if (_random.Next(2) == 0)
                 After(Math.Exp(_random.NextDouble() * Math.Log(3000)) / 10_000, action);
         }
+    }
+
+    /// <summary>Names a bound that is just going as the only split key, so that it must come back.</summary>
+    private void KeepBound(byte[] key)
+    {
+        var patch = new KeyspacePatch(Retention: null) { SplitKeys = [key] };
+        if (_cluster.Any(_cluster.Machines) is { IsUp: true, Program: var asked })
+            _cluster.Begin(asked, node =>
+                node.Node.Control.Keyspaces.UpdateAsync(Window, patch, null, CancellationToken.None)
+            );
     }
 
     private static string[] KeysOf(RangeDescriptor range) =>
@@ -204,8 +221,8 @@ internal sealed class WindowRun
     }
 
     /// <summary>
-    /// Time passes until every empty range has gone, except the first and the last. All keys are read meanwhile, which
-    /// wakes their ranges.
+    /// Time passes until every empty range has gone, except the first, the last, and one before a split key. All keys
+    /// are read meanwhile, which wakes their ranges.
     /// </summary>
     private void ComeToRest()
     {
@@ -229,9 +246,13 @@ internal sealed class WindowRun
 
     private string? FindWork() =>
         _cluster.FindWork()
+        ?? (
+            Map.Keyspace.SplitKeys.All(key => Map.Find(key).Start.SequenceEqual(key)) ? null : "a split key is no bound"
+        )
         ?? Map.Ranges.Skip(1)
             .SkipLast(1)
             .Where(range => !KeysOf(range).Any(_committed.Lives))
+            .Where(range => !Map.Keyspace.SplitKeys.Any(key => key.SequenceEqual(range.End!)))
             .Select(range => $"the empty range {range.Id} stays")
             .FirstOrDefault();
 }
