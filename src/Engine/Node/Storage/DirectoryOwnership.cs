@@ -40,7 +40,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     /// writes the mark. Later ones need that mark.
     /// </summary>
     /// <exception cref="IOException">Another process has the lock, the mark is gone, or a file fails.</exception>
-    /// <exception cref="NodeStartException">A later release has used the directory.</exception>
+    /// <exception cref="Grains.Hosting.NodeStartException">A later release has used the directory.</exception>
     public IDisposable Claim()
     {
         lock (_gate)
@@ -158,8 +158,10 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
             Require(); // the new lock may be that of another volume
             lock (_gate)
             {
-                if (_lock is not null)
-                    (_lock, other) = (other, _lock);
+                if (_lock is not { } ended)
+                    return;
+                _lock = other;
+                other = ended;
             }
         }
         catch (IOException)
