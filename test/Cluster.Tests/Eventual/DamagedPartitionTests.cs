@@ -140,7 +140,8 @@ public sealed class DamagedPartitionTests : IAsyncLifetime
         await _cluster.RestartAsync(2);
 
         await _cluster.UntilAsync(() => Task.FromResult(_cluster.Service<NodeHints>(2).Store is not null));
-        var kept = Assert.Single(Directory.GetFiles(Assert.Single(Directory.GetDirectories(folder, "aside-*"))));
+        var aside = Assert.Single(Directory.GetDirectories(folder, "aside-*"));
+        var kept = Assert.Single(Directory.GetFiles(aside, "wal-*.log"));
         Assert.Equal("damage", await File.ReadAllTextAsync(kept, Token));
     }
 
