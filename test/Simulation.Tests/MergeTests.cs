@@ -48,9 +48,9 @@ public sealed class MergeTests
     }
 
     [LongTheory]
-    [InlineData(nameof(MergingFaults.ServeAfterSeal), 1, "as absent")]
-    [InlineData(nameof(MergingFaults.SealWithTombstones), 59, "as absent")]
-    [InlineData(nameof(MergingFaults.GrowWhileSplitting), 33, UnnoticedSplit)]
+    [InlineData(nameof(MergingFaults.ServeAfterSeal), 2, "as absent")]
+    [InlineData(nameof(MergingFaults.SealWithTombstones), 49, "as absent")]
+    [InlineData(nameof(MergingFaults.GrowWhileSplitting), 11, UnnoticedSplit)]
     [InlineData(nameof(MergingFaults.SplitOutdated), 11, UnnoticedSplit)]
     public void An_error_is_noticed(string error, int seed, string property)
     {

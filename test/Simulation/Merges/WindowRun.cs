@@ -87,7 +87,9 @@ internal sealed class WindowRun
         StartClients();
         Every(0.7, Slide);
         Every(1, JumpClocks);
-        _cluster.Wait(TimeSpan.FromSeconds(2));
+
+        // Few ranges are sealed while nodes are away or disks are full, so some must be empty before that.
+        _cluster.Wait(TimeSpan.FromSeconds(4));
         new RequestTroubles(_cluster, Window).Run();
         var seals = _committed.Seals;
         _cluster.Expect(
