@@ -1,4 +1,5 @@
 using GrainDb.Engine.Backups;
+using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Node;
 using GrainDb.Membership;
@@ -79,18 +80,27 @@ public static class DataDirectories
 
     /// <summary>
     /// The lock of <see cref="LockEmbedded"/> ends with its mount, and a process takes only the locks of its nodes
-    /// again. So a start looks at those too, before it changes the files that the nodes share.
+    /// again. So a start takes the nodes' directories before it changes the files that the nodes share. A process that
+    /// has lost its locks then ends.
     /// </summary>
     /// <exception cref="StartRefusedException">A node runs in this directory.</exception>
-    internal static void RequireStopped(EmbeddedOptions options, string node)
+    internal static void TakeOver(EmbeddedOptions options, string node)
     {
         if (!PathStatus.UnlessDenied(() => Founding.HasData(node)))
             return;
         RequirePermissions(Path.GetFileName(node), node);
-        using var free = new NativeFileSystem().TryLockDirectory(node)
-            ?? throw new StartRefusedException(
-                $"{Settings.Data.Option} {options.DataDirectory}: in use by another graindb process ({node} is locked)"
-            );
+        try
+        {
+            DirectoryOwnership.ClaimOnce(new NativeFileSystem(), node).Dispose();
+        }
+        catch (IOException exception)
+        {
+            var reason =
+                exception is DirectoryLockedException
+                    ? $"in use by another graindb process ({node} is locked)"
+                    : exception.Message;
+            throw new StartRefusedException($"{Settings.Data.Option} {options.DataDirectory}: {reason}", exception);
+        }
     }
 
     private static bool IsOfEmbedded(string path) =>

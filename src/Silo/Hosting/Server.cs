@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using GrainDb.Engine.Maintenance;
 using GrainDb.Engine.Storage;
 using GrainDb.Engine.Wal;
 using GrainDb.Grains.Hosting;
@@ -143,6 +144,10 @@ public sealed class Server : IAsyncDisposable
             await _errors.WriteLineAsync("graindb: stopped before it had joined its cluster");
             return ExitCode.Success;
         }
+        finally
+        {
+            await WaitForVolumeAsync(shutdown);
+        }
     }
 
     /// <summary>
@@ -160,6 +165,25 @@ public sealed class Server : IAsyncDisposable
             await _member.DisposeAsync();
         _memberLogs?.Dispose();
         _dataLock?.Dispose();
+    }
+
+    /// <summary>
+    /// Keeps a process that has failed from ending while its volume is away. Its supervisor would start it again, on
+    /// whatever lies below the mount point. The directory of one embedded node may be gone because it was removed.
+    /// </summary>
+    private async Task WaitForVolumeAsync(ShutdownSignal shutdown)
+    {
+        for (var hasSaidSo = false; !shutdown.ByOperator && _ownerships.Count > 0; hasSaidSo = true)
+        {
+            var losses = _ownerships.Values.Select(ownership => ownership.Check()).ToList();
+            if (!losses.TrueForAll(loss => loss is { IsFinal: false }))
+                return;
+            if (!hasSaidSo)
+                await _errors.WriteLineAsync(
+                    $"graindb: the process has failed, and ends when its volume is back: {losses[0]!.Reason}"
+                );
+            await Task.Delay(VolumeWatch.Round);
+        }
     }
 
     /// <summary>With the cluster's own membership this waits until the node has a certificate.</summary>
@@ -404,12 +428,11 @@ public sealed class Server : IAsyncDisposable
         {
             case EmbeddedOptions embedded:
                 _dataLock = DataDirectories.LockEmbedded(embedded);
-                foreach (var path in Directory.GetDirectories(embedded.DataDirectory))
-                {
+                var directories = Directory.GetDirectories(embedded.DataDirectory);
+                foreach (var path in directories)
                     ReplicaManifest.RefuseNewer(new NativeFileSystem(), path);
-                    DataDirectories.RequireStopped(embedded, path);
-                }
-
+                foreach (var path in directories)
+                    DataDirectories.TakeOver(embedded, path);
                 _regions = EmbeddedRegions.Prepare(embedded);
                 if (_regions is null)
                     _size = EmbeddedSize.Prepare(embedded);

@@ -159,6 +159,27 @@ public sealed class OwnershipTests
         await run.FinishAsync(replicas);
     }
 
+    /// <summary>Its supervisor would start it again on the old copy.</summary>
+    [LongFact]
+    public async Task A_node_that_fails_while_its_volume_is_away_ends_only_when_that_is_back()
+    {
+        await using var run = await StartAsync(3);
+        var (replicas, node) = (await run.ServingReplicasAsync(), run.Nodes[1]);
+        await run.KillAsync();
+        File.Delete(Path.Combine(node.DataDirectory, "cluster", "node.pem"));
+        node.Start();
+        await node.LogsAsync("[9100]", Token); // it waits for a certificate, and reads its files in each round
+
+        node.FaultyDisk!.Unmount();
+        await node.LogsAsync("the process has failed, and ends when its volume is back", Token);
+        Assert.True(node.IsRunning);
+        node.FaultyDisk.Mount();
+
+        Assert.NotEqual(0, await node.EndsAsync(Token));
+        await run.StartAgainAsync();
+        await run.FinishAsync(replicas);
+    }
+
     private static async Task<VolumeRun> StartAsync(int nodes, bool? hasOwnMembership = null)
     {
         var run = await VolumeRun.StartOnFaultyDisksAsync(nodes, hasOwnMembership ?? nodes > 1);

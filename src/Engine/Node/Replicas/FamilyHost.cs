@@ -60,14 +60,15 @@ internal abstract class FamilyHost<TSlot>(ReplicaOpener opener, IScheduler sched
 
     /// <summary>
     /// Takes the replicas in memory out of service, as after a failure of their disk. It does not wait for their locks,
-    /// because a disk may hang.
+    /// because a disk may hang. One caller at a time.
     /// </summary>
     public void CloseAll(string reason)
     {
         foreach (var slot in Open)
         {
             slot.Life.DiskFailed(reason);
-            CloseIfBrokenAsync(slot).Abandon();
+            if (slot.Closing.IsCompleted)
+                (slot.Closing = CloseIfBrokenAsync(slot)).Abandon();
         }
     }
 

@@ -23,6 +23,9 @@ internal abstract class FamilySlot(RangeId range, string node, ReplicaLife life)
     /// <summary>One step at a time.</summary>
     public AsyncLock Lock { get; } = new();
 
+    /// <summary>The last attempt to close the replica because its volume is away. It may wait for the lock.</summary>
+    public Task Closing { get; set; } = Task.CompletedTask;
+
     /// <summary>Of the replica that was last in memory; another one with every opening.</summary>
     public volatile CheckpointTurn? Checkpoints;
 

@@ -26,7 +26,12 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     private IDisposable? _lock;
     private int _claims;
     private volatile bool _hasMarked;
+
+    /// <summary>Whether the directory belongs to no database yet, and so has no acknowledged write.</summary>
     private volatile bool _isNewNode;
+
+    /// <summary>Null if the directory had none.</summary>
+    private volatile NodeIdentity? _identityAtStart;
 
     public string Directory => directory;
 
@@ -72,7 +77,12 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
     public void Require()
     {
         if (LacksMark())
-            throw new WalIOException("stat", _mark, NoSuchFile, "the data volume is away, or has other files now");
+            throw new WalIOException(
+                "stat",
+                _mark,
+                NoSuchFile,
+                "the data volume is away, or has other files or another owner now"
+            );
     }
 
     /// <summary>Looks for the mark, and takes the lock again if that has ended with its mount.</summary>
@@ -121,7 +131,12 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
         }
 
         files.SyncDirectory(directory); // a remount must not lose it
-        (_isNewNode, _hasMarked) = (!names.Contains(NodeIdentity.FileName, StringComparer.Ordinal), true);
+
+        // An earlier start in the same empty mount point has left an identity there.
+        _identityAtStart = NodeIdentity.TryLoad(files, directory);
+        _isNewNode =
+            !names.Contains(NodeIdentity.FileName, StringComparer.Ordinal) || _identityAtStart is { DatabaseId: null };
+        _hasMarked = true;
     }
 
     /// <summary>
@@ -138,7 +153,7 @@ internal sealed class DirectoryOwnership(IWalFileSystem files, string directory,
             return new($"another process has taken the data directory {directory}", IsFinal: true);
         if (!names.Contains(NodeIdentity.FileName, StringComparer.Ordinal))
             return new($"{directory} is missing or has no {NodeIdentity.FileName}", IsFinal: false);
-        if (_isNewNode)
+        if (_isNewNode && NodeIdentity.TryLoad(files, directory) is { } found && found != _identityAtStart)
             return new(
                 $"{directory} was empty when the node started, and has data now. "
                     + "If its volume was mounted late, start the node again",

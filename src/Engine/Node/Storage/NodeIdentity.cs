@@ -41,21 +41,7 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
             return created;
         }
 
-        NodeIdentity? identity;
-        try
-        {
-            identity = JsonSerializer.Deserialize(
-                DurableFile.ReadAll(files, path),
-                NodeIdentityJson.Default.NodeIdentity
-            );
-        }
-        catch (JsonException exception)
-        {
-            throw new WalCorruptionException(path, 0, exception.Message);
-        }
-
-        if (identity is null)
-            throw new WalCorruptionException(path, 0, "the file contains null");
+        var identity = Load(files, path);
         if (identity.Node != node)
             throw new NodeStartException(
                 $"the data directory {directory} belongs to node '{identity.Node}', not to '{node}'"
@@ -64,19 +50,22 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
     }
 
     /// <summary>Null if the file is missing or unusable. <see cref="LoadOrCreate"/> tells why.</summary>
-    public static Guid? FindIncarnation(IWalFileSystem files, string directory, string node)
+    public static NodeIdentity? TryLoad(IWalFileSystem files, string directory)
     {
         try
         {
-            return files.FileExists(Path.Combine(directory, FileName))
-                ? LoadOrCreate(files, directory, node, Guid.NewGuid).Incarnation
-                : null;
+            var path = Path.Combine(directory, FileName);
+            return files.FileExists(path) ? Load(files, path) : null;
         }
-        catch (Exception exception) when (exception is IOException or WalCorruptionException or NodeStartException)
+        catch (Exception exception) when (exception is IOException or WalCorruptionException)
         {
             return null;
         }
     }
+
+    /// <inheritdoc cref="TryLoad"/>
+    public static Guid? FindIncarnation(IWalFileSystem files, string directory, string node) =>
+        TryLoad(files, directory) is { } identity && identity.Node == node ? identity.Incarnation : null;
 
     public void Save(IWalFileSystem files, string directory) =>
         DurableFile.Replace(
@@ -84,6 +73,19 @@ internal sealed record NodeIdentity(string Node, Guid Incarnation, Guid? Databas
             Path.Combine(directory, FileName),
             JsonSerializer.SerializeToUtf8Bytes(this, NodeIdentityJson.Default.NodeIdentity)
         );
+
+    private static NodeIdentity Load(IWalFileSystem files, string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(DurableFile.ReadAll(files, path), NodeIdentityJson.Default.NodeIdentity)
+                ?? throw new WalCorruptionException(path, 0, "the file contains null");
+        }
+        catch (JsonException exception)
+        {
+            throw new WalCorruptionException(path, 0, exception.Message);
+        }
+    }
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]

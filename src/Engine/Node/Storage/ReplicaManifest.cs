@@ -235,7 +235,7 @@ internal sealed class ReplicaManifest
     /// </summary>
     public void SetHintLog(Guid? log)
     {
-        if (IsRaised)
+        if (IsRaised && log != HintLog)
             Write(_content with { HintLog = log });
     }
 

@@ -155,12 +155,23 @@ public sealed class DirectoryOwnershipTests
 
     /// <summary>Once it has joined, the files that appear may also be an earlier directory below its volume.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_node_that_began_in_an_empty_mount_point_ends_at_the_mount_unless_it_has_joined(bool hasJoined)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_node_that_began_in_an_empty_mount_point_ends_at_the_mount_unless_it_has_joined(
+        bool hasJoined,
+        bool hasStartedThereBefore
+    )
     {
         StoppedNode();
         _absence = new(Node, AbsenceKind.MountPoint);
+        if (hasStartedThereBefore)
+        {
+            using var earlier = DirectoryOwnership.ClaimOnce(_volume, Node);
+            NodeIdentity.LoadOrCreate(_volume, Node, "node1", Guid.NewGuid);
+        }
+
         var (ownership, _) = Start(_volume);
         if (hasJoined)
             ownership.NoteJoined();
