@@ -62,7 +62,7 @@ public sealed class ClusterVerbTests(ClusterFixture fixture)
 
         var split = await _user.SucceedsAsync("keyspace", "split", "months", "--at", "m", "--at", "c");
 
-        Assert.Equal("Keyspace months has 2 split keys.\n", split.Text);
+        Assert.Equal("Keyspace months has 2 split keys now, in place of all earlier ones.\n", split.Text);
         Assert.Contains("""["c","m"]""", await CreateAgainAsync(), StringComparison.Ordinal);
         await _user.FailsAsync(2, "--none", "keyspace", "split", "months");
         await _user.SucceedsAsync("keyspace", "split", "months", "--none");

@@ -16,6 +16,8 @@ internal sealed class KeyspacePlanApi(IClusterTopology topology, ApiOptions opti
         var body = await JsonBody.ReadAsync(context, KeyspaceJson.Default.KeyspaceBody, options.MaxRequestBytes);
         if (RegionsBinder.Bind(body.Regions) is null)
             throw BadInput.Request("regions is missing; a plan tells what other regions would move and cost.");
+        if (body.SplitKeys is not null)
+            throw BadInput.Request("splitKeys is no part of a plan; change it with a request of its own.");
         using var deadline = Deadline.Start(context);
         return TypedResults.Ok(
             await topology.PlanKeyspaceAsync(name, KeyspaceBinder.BindPatch(name, body), deadline.Token)

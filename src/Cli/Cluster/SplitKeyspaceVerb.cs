@@ -43,7 +43,7 @@ internal sealed class SplitKeyspaceVerb : Verb
         );
         context.Output.Result(
             new { name, splitKeys },
-            $"Keyspace {name} has {Shown.Count(splitKeys.Length, "split key")}."
+            $"Keyspace {name} has {Shown.Count(splitKeys.Length, "split key")} now, in place of all earlier ones."
         );
         return ExitCode.Success;
     }

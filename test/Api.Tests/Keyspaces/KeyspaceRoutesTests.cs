@@ -288,6 +288,19 @@ public sealed class KeyspaceRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_plan_takes_no_split_keys()
+    {
+        const string Body = """{"regions":{"home":"local"},"splitKeys":["m"]}""";
+
+        var problem = await Problems.AssertIsAsync(
+            await _server.SendJsonAsync(HttpMethod.Post, "/v1/keyspaces/default/plan", Body),
+            ErrorCode.InvalidRequest
+        );
+
+        Assert.Contains("splitKeys", problem.GetProperty("detail").GetString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Deleting_needs_the_name_again()
     {
         await PutAsync("orders", "{}");
