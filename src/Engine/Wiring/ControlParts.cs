@@ -36,7 +36,7 @@ internal sealed class ControlParts
 
         var created = new KeyspaceReplicas(nodes, time);
         KeyspaceJob = new(Requests, nodes, created, Router, Majorities, time, host.Log<KeyspaceJob>());
-        Keyspaces = new(nodes, Requests, KeyspaceJob, created, Majorities, host.Clock, time);
+        Keyspaces = new(nodes, Requests, KeyspaceJob, created, Majorities, host.Storage.Wal, host.Clock, time);
 
         Formation = new(host.Settings, replicas.Storage, nodes, host.Time);
         Registration = new(

@@ -81,6 +81,10 @@ public sealed record ReplicaReport
     [Id(20)]
     public UndecidedTransaction[]? Undecided { get; init; }
 
+    /// <summary>Whether it has no files yet, because nobody has used it; false from 0.5.0 and earlier.</summary>
+    [Id(21)]
+    public bool IsUnopened { get; init; }
+
     /// <summary>
     /// From the leader: the replicas that answer and keep up. Null from all others.
     /// </summary>

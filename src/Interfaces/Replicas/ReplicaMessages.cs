@@ -257,6 +257,13 @@ public sealed record AppendAnswer
     /// <summary>Whether the replica's log lacks room for more records. <see cref="Detail"/> has the figures.</summary>
     [Id(30)]
     public bool IsDiskFull { get; init; }
+
+    /// <summary>
+    /// With <see cref="IsDiskFull"/>: the room that is left for records that cannot be committed without this replica.
+    /// Zero from 0.5.0 and earlier.
+    /// </summary>
+    [Id(31)]
+    public long ReserveBytes { get; init; }
 }
 
 /// <summary>A candidate asks for records of the best log among the replicas that promised.</summary>

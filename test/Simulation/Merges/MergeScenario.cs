@@ -17,4 +17,10 @@ public enum MergeScenario
 
     /// <summary>An operator names split keys, and takes one back.</summary>
     KeptSplits,
+
+    /// <summary>A keyspace has more unused ranges than the reserve can open.</summary>
+    DeleteUnusedRanges,
+
+    /// <summary>Split keys are named while a node is down, and then while its disk is full.</summary>
+    SplitsThatWait,
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.State;
 using GrainDb.Engine.Wal;
@@ -32,7 +33,7 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
     {
         var world = new World(seed, trace);
         var hasLoneCatalog = scenario is MergeScenario.EmptyBesideFullCatalog or MergeScenario.SplitBesideFullCatalog;
-        var nodes = hasLoneCatalog || seed % 2 != 0 ? 3 : 1;
+        var nodes = hasLoneCatalog || scenario == MergeScenario.SplitsThatWait || seed % 2 != 0 ? 3 : 1;
         var profile = Profile.WithFixedRanges(nodes);
         using var cluster = new SimulatedCluster(
             world,
@@ -51,6 +52,8 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
             MergeScenario.EmptyBesideFullCatalog => scenarios.EmptyBesideFullCatalog,
             MergeScenario.SplitBesideFullCatalog => scenarios.SplitBesideFullCatalog,
             MergeScenario.BrokenNextRange => scenarios.BrokenNextRange,
+            MergeScenario.DeleteUnusedRanges => scenarios.DeleteUnusedRanges,
+            MergeScenario.SplitsThatWait => scenarios.SplitsThatWait,
             _ => scenarios.KeptSplits,
         };
         if (!cluster.HasFailed)
@@ -80,6 +83,30 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
         Delete(others[2]);
 
         static ulong LastOfCatalog(Machine node) => node.ReplicaOf(RangeId.Meta)!.Replica.Log.LastLsn.Value;
+    }
+
+    private void DeleteUnusedRanges()
+    {
+        byte[][] keys = [.. Enumerable.Range(100, 80).Select(key => Bytes($"{key}"))];
+        var used = Original with { Name = "used" };
+        cluster.Create(Original with { Partitions = keys.Length + 1, SplitKeys = keys }, used);
+        cluster.Insist("a put", node => PutAsync(node, "a", used.Name));
+        FillDisks(cluster.Machines, free: Reserve * 3 / 4);
+
+        cluster.Expect(
+            !Succeeds(node => DeleteAsync(node, Name)) && cluster.Catalog.FindActive(Name) is not null,
+            "a deletion begins without the room to end"
+        );
+
+        // Reads open ranges as long as they may, and leave the room for another deletion.
+        cluster.Expect(
+            !keys.All(key => Succeeds(node => GetAsync(node, Encoding.UTF8.GetString(key)))),
+            "the reserve holds all ranges"
+        );
+        Delete(used.Name);
+
+        FillDisks(cluster.Machines, free: Reserve * 9 / 8);
+        Delete(Name);
     }
 
     private void EmptyBesideFullCatalog()
@@ -168,12 +195,38 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
 
         SetSplitKeys("bcef");
         AwaitBounds("bcef");
-
-        void SetSplitKeys(string keys) =>
-            cluster.Insist("new split keys", node =>
-                ChangeAsync(node, new(null) { SplitKeys = [.. keys.Select(key => Bytes($"{key}"))] })
-            );
     }
+
+    private void SplitsThatWait()
+    {
+        cluster.Create(Original);
+        cluster.Insist("a put", node => PutAsync(node, "a"));
+        var (away, firstId) = (cluster.Any(cluster.Machines), cluster.Catalog.Catalog.NextRangeId);
+        cluster.Lose(away.Name, cluster.Kill);
+        cluster.Wait(Timeout);
+
+        SetSplitKeys("b");
+        cluster.Wait(2 * Timeout);
+        cluster.Expect(Attempts() == 0, "a split writes the catalog although a voter is down");
+
+        (away.Disk.CapacityBytes, away.HadDiskError) = (away.Disk.UsedBytes + (Reserve * 7 / 8), true);
+        away.Start();
+        cluster.Wait(4 * Timeout);
+        cluster.Expect(
+            Attempts() <= cluster.Machines.Length,
+            $"a split without room is tried {Attempts()} times in 20 s"
+        );
+
+        away.Disk.CapacityBytes = long.MaxValue;
+        AwaitBounds("b");
+
+        long Attempts() => cluster.Catalog.Catalog.NextRangeId - firstId;
+    }
+
+    private void SetSplitKeys(string keys) =>
+        cluster.Insist("new split keys", node =>
+            ChangeAsync(node, new(null) { SplitKeys = [.. keys.Select(key => Bytes($"{key}"))] })
+        );
 
     private RangeDescriptor At(string key) => cluster.Catalog.FindKeyspace(Name)!.Find(Bytes(key));
 
@@ -194,11 +247,7 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
 
     private void Delete(string keyspace)
     {
-        cluster.Insist("a deletion on full disks", async node =>
-        {
-            if ((await node.Catalog.RefreshAsync(CancellationToken.None)).FindKeyspace(keyspace) is not null)
-                await node.Node.Control.Keyspaces.DeleteAsync(keyspace, null, CancellationToken.None);
-        });
+        cluster.Insist("a deletion on full disks", node => DeleteAsync(node, keyspace));
         cluster.Expect(cluster.Until(() => cluster.FindWork() is null, Timeout), "a deleted keyspace keeps its files");
     }
 
@@ -253,13 +302,19 @@ internal sealed class MergeScenarios(SimulatedCluster cluster)
     private static Task<KeyspaceChange> CreateAsync(NodeProcess node, KeyspaceDescriptor keyspace) =>
         node.Node.Control.Keyspaces.CreateAsync(keyspace, null, CancellationToken.None);
 
+    private static async Task DeleteAsync(NodeProcess node, string keyspace)
+    {
+        if ((await node.Catalog.RefreshAsync(CancellationToken.None)).FindKeyspace(keyspace) is not null)
+            await node.Node.Control.Keyspaces.DeleteAsync(keyspace, null, CancellationToken.None);
+    }
+
     private static async Task GetAsync(NodeProcess node, string key) =>
         Require((await ControlKeys.GetAsync(node, Bytes(key))).Failure);
 
-    private static async Task PutAsync(NodeProcess node, string key)
+    private static async Task PutAsync(NodeProcess node, string key, string keyspace = Name)
     {
         var put = ControlKeys.Put(Bytes(key));
-        Require((await node.Requests.Keys.WriteAsync(Name, put, default, Timeout, CancellationToken.None)).Failure);
+        Require((await node.Requests.Keys.WriteAsync(keyspace, put, default, Timeout, CancellationToken.None)).Failure);
     }
 
     private static void Require(Failure? failure)

@@ -156,10 +156,10 @@ internal sealed class CatalogSnapshot
     /// <summary>Null unless the database was restored as a whole.</summary>
     public RestoredFromRow? RestoredFrom { get; }
 
-    /// <summary>The ranges that are still to be split, because the split keys of their keyspace have changed.</summary>
+    /// <summary>The ranges that are still to be split, because split keys lie inside them.</summary>
     public IEnumerable<RangeId> RangesWithSplitKeys =>
         KeyspaceRows
-            .Where(row => row is { State: KeyspaceState.Active, Keyspace.FirstSplitKeysDigest: not null })
+            .Where(row => row is { State: KeyspaceState.Active, Keyspace.SplitKeys.Count: > 0 })
             .SelectMany(row => FindKeyspace(row.Keyspace.Name)!.MissingBounds.Select(keys => keys.Key));
 
     public bool HasBackupSchedule => Members.Any(node => node.Settings?.ContainsKey("BackupEvery") == true);

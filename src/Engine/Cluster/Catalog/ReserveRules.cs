@@ -1,3 +1,7 @@
+using GrainDb.Engine.Backups;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keyspaces;
+
 namespace GrainDb.Engine.Catalog;
 
 /// <summary>
@@ -22,19 +26,35 @@ internal static class ReserveRules
             // The range was sealed, or its keyspace is deleted.
             MetaRows.RangePrefix => change.Row is null,
 
-            // Neither part serves between the split's record and its rows, and the old one collects no garbage until
-            // the split's row is gone.
-            MetaRows.SplitPrefix => change.Row is null || MetaRows.Decode<SplitRow>(change.Row).IsDivided,
+            // A split that has begun must end: it holds up garbage collection, merges, and after its record all
+            // requests. Its first row takes a new range id, so it does not come here.
+            MetaRows.SplitPrefix => true,
 
-            // A deleted keyspace keeps its files until the next scheduled backup has saved it.
-            MetaRows.BackupJobPrefix => based.AwaitingBackup.Any(),
+            // A deleted keyspace keeps its files until the next scheduled backup has saved it. That begins only when
+            // any other job has ended.
+            MetaRows.BackupJobPrefix => change.Row is not null
+                && based.AwaitingBackup.Any()
+                && MetaRows.Decode<BackupJobRow>(change.Row).Job is var job
+                && (BackupSchedule.IsScheduled(job) || job.State != BackupJobState.Running),
             _ => false,
         };
 
     private static bool Shrinks(CatalogSnapshot based, KeyspaceRow row) =>
         row.State is KeyspaceState.Deleting or KeyspaceState.Closed
-        || (
-            based.FindKeyspace(row.Keyspace.Name)?.Keyspace is { } before
-            && (row.Keyspace.Retention < before.Retention || (row.Keyspace.Indexes?.Count ?? 0) < before.Indexes?.Count)
-        );
+        || (based.FindKeyspace(row.Keyspace.Name)?.Keyspace is { } before && OnlyShrinks(before, row.Keyspace));
+
+    /// <summary>Another change in the same request, such as new split keys, must not come along.</summary>
+    private static bool OnlyShrinks(KeyspaceDescriptor before, KeyspaceDescriptor after)
+    {
+        var rest = after with
+        {
+            Retention = before.Retention,
+            Indexes = before.Indexes,
+            Generation = before.Generation,
+        };
+        return (after.Retention < before.Retention || (after.Indexes?.Count ?? 0) < before.Indexes?.Count)
+            && MetaRows
+                .Encode(new KeyspaceRow(rest, default))
+                .SequenceEqual(MetaRows.Encode(new KeyspaceRow(before, default)));
+    }
 }

@@ -12,6 +12,9 @@ internal readonly record struct NodeFacts(string? Absence, IReadOnlyDictionary<R
     /// <inheritdoc cref="NodeReport.IsDiskFull"/>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>What its disk has free; null if that is unknown.</summary>
+    public long? FreeBytes { get; init; }
+
     public static NodeFacts Down => new("is down", null);
 
     public static NodeFacts Silent => new("does not answer", null);

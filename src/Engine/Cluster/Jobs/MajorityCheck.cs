@@ -29,17 +29,19 @@ internal sealed class MajorityCheck(
     /// <param name="rangesOf">Finds the ranges in a view.</param>
     /// <param name="refusal">What does not happen without them.</param>
     /// <param name="cancellationToken">Ends the wait with the refusal.</param>
+    /// <param name="room">If given, a node without this room is no part of a majority.</param>
     /// <exception cref="GrainDbException">A range has none; not applied.</exception>
     public async Task RequireAsync(
         Func<CatalogSnapshot, IEnumerable<RangeDescriptor>> rangesOf,
         string refusal,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        DeletionRoom? room = null
     )
     {
         TimeBudget? budget = null;
         while (
             catalog.Current is { } snapshot
-            && await FindLossAsync(snapshot, rangesOf(snapshot), cancellationToken) is var (range, loss)
+            && await FindLossAsync(snapshot, rangesOf(snapshot), cancellationToken, room) is var (range, loss)
         )
         {
             // A campaign opens broken replicas again, and a leader corrects a row that names former voters.
@@ -60,7 +62,8 @@ internal sealed class MajorityCheck(
     public async Task<(RangeDescriptor Range, string Loss)?> FindLossAsync(
         CatalogSnapshot snapshot,
         IEnumerable<RangeDescriptor> ranges,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        DeletionRoom? room = null
     )
     {
         var doubtful = ranges
@@ -83,9 +86,10 @@ internal sealed class MajorityCheck(
         return doubtful is [var first, ..] ? (first, LossOf(first)!) : null;
 
         string? LossOf(RangeDescriptor range) =>
-            LostMajority.Explain(range, isNew: snapshot.FindSplitInto(range.Id) is not null, node =>
-                facts.GetValueOrDefault(node, NodeFacts.Silent)
-            );
+            LostMajority.Explain(range, isNew: snapshot.FindSplitInto(range.Id) is not null, FactsOf)
+            ?? room?.Explain(range, FactsOf);
+
+        NodeFacts FactsOf(string node) => facts.GetValueOrDefault(node, NodeFacts.Silent);
     }
 
     /// <summary>Asks nodes for their reports, all at once.</summary>
@@ -110,6 +114,12 @@ internal sealed class MajorityCheck(
         if (!asking.IsCompletedSuccessfully)
             return NodeFacts.Silent;
         var report = await asking;
-        return new(null, report.Replicas.ToDictionary(replica => replica.Range)) { IsDiskFull = report.IsDiskFull };
+        return new(null, report.Replicas.ToDictionary(replica => replica.Range))
+        {
+            IsDiskFull = report.IsDiskFull,
+
+            // A node that has not measured its disk yet reports zero.
+            FreeBytes = report.IsDiskFull || report.Storage?.FreeDiskBytes > 0 ? report.Storage?.FreeDiskBytes : null,
+        };
     }
 }

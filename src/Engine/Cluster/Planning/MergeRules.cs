@@ -105,7 +105,8 @@ internal static class MergeRules
         && snapshot.FindSplitInto(range.Id) is null
         && snapshot.FindMove(range.Id) is null
         && range.EarlierCopies is null
-        && map.CutsInside(range) is [];
+        && map.CutsInside(range) is []
+        && !map.MissingBounds.Contains(range.Id);
 
     /// <summary>
     /// Whether a replica keeps the keys of another range, or a node may still list the lost writes of a predecessor.

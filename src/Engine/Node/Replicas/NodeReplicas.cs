@@ -23,7 +23,10 @@ internal sealed class NodeReplicas(NodeStorage storage, ReplicaHost voting, Even
             storage.Identity.Incarnation.ToString(),
             [
                 .. storage.Replicas.Select(replica =>
-                    HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id)
+                    HostOf(replica.Value).Report(new RangeId(replica.Key), replica.Value.Id) with
+                    {
+                        IsUnopened = !replica.Value.IsOpened,
+                    }
                 ),
             ]
         );

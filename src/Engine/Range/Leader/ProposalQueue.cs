@@ -140,7 +140,7 @@ internal sealed class ProposalQueue(Leadership leadership)
     /// <param name="logged">The head of the record, if it has a write's id.</param>
     /// <param name="mayUseReserve">
     /// Whether the record gives space back, or finishes a step that has no way back. It may use the reserve of a full
-    /// disk, and is sent to full followers, which take what cannot be committed without them.
+    /// disk, and is sent to full followers if enough of them have such a reserve left.
     /// </param>
     /// <returns>Null if the log refuses the record; see <see cref="RefusalReason"/>.</returns>
     public Proposal? Propose(
@@ -161,8 +161,10 @@ internal sealed class ProposalQueue(Leadership leadership)
         if (
             type is not (RangeRecordType.GcThreshold or RangeRecordType.Configuration or RangeRecordType.LeaderStart)
             && (
-                (leadership.Log!.Room.FullQuorumReason is not null && !mayUseReserve)
-                || (WaitsForThreshold && leadership.FullReason is not null)
+                (
+                    leadership.Log!.Room.FullQuorumReason is not null
+                    && !(mayUseReserve && leadership.Log.Room.HasReserveFor(payload.Length))
+                ) || (WaitsForThreshold && leadership.FullReason is not null)
             )
         )
             return null;

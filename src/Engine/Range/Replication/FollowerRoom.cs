@@ -18,6 +18,9 @@ internal sealed class FollowerRoom(
     Lock gate
 )
 {
+    /// <summary>A segment has a header, and consists of whole pages.</summary>
+    private const int SegmentOverhead = 8 << 10;
+
     private volatile MemoryLevel _quorumMemory;
     private volatile string? _fullQuorumReason;
 
@@ -51,12 +54,22 @@ internal sealed class FollowerRoom(
             return MemoryOf(replica) >= MemoryLevel.Full;
     }
 
+    /// <summary>Whether a quorum can take a record of this size, if full disks use their reserves.</summary>
+    public bool HasReserveFor(int bytes)
+    {
+        lock (gate)
+            return Quorum.IsReached(voters(), id =>
+                TakesRecords(id) || peers.GetValueOrDefault(id)?.ReserveBytes >= bytes + SegmentOverhead
+            );
+    }
+
     /// <summary>Takes a peer's answer to an append; null if none came.</summary>
     public void Note(Peer peer, AppendAnswer? answer)
     {
         Debug.Assert(gate.IsHeldByCurrentThread);
         peer.Memory = answer is { Outcome: AppendOutcome.Accepted } ? answer.Memory : null;
         peer.IsDiskFull = answer is { IsDiskFull: true };
+        peer.ReserveBytes = answer?.ReserveBytes ?? 0;
         if (peer.Memory >= MemoryLevel.Full || _quorumMemory >= MemoryLevel.Full)
             _quorumMemory = JudgeQuorumMemory();
         if (peer.IsDiskFull || _fullQuorumReason is not null)
@@ -71,10 +84,10 @@ internal sealed class FollowerRoom(
         return full is null || Quorum.IsReached(voters(), TakesRecords)
             ? null
             : $"too few of its replicas have room; node {full.Replica.Node}: {full.Detail}";
-
-        bool TakesRecords(Guid id) =>
-            id == own || peers.GetValueOrDefault(id) is { IsDiskFull: false, IsSilent: false, IsLost: false };
     }
+
+    private bool TakesRecords(Guid id) =>
+        id == own || peers.GetValueOrDefault(id) is { IsDiskFull: false, IsSilent: false, IsLost: false };
 
     /// <summary>
     /// A voter that does not acknowledge offers no room. It counts like the fullest one that does, so that a range

@@ -133,6 +133,9 @@ internal sealed class Peer(ReplicaDescriptor replica, Lsn next, long now)
     /// <summary>Whether its last answer said that its log lacks room.</summary>
     public bool IsDiskFull { get; set; }
 
+    /// <inheritdoc cref="AppendAnswer.ReserveBytes"/>
+    public long ReserveBytes { get; set; }
+
     /// <summary>Whether it has refused records for that reason.</summary>
     public bool LacksRoomForRecords => IsDiskFull && LastOutcome == AppendOutcome.Unable;
 }

@@ -241,7 +241,12 @@ public sealed partial class ReplicaAcceptor
         }
         catch (DiskFullException exception)
         {
-            return Answer(AppendOutcome.Unable) with { Detail = exception.Message, IsDiskFull = true };
+            return Answer(AppendOutcome.Unable) with
+            {
+                Detail = exception.Message,
+                IsDiskFull = true,
+                ReserveBytes = Replica.Log.MeasureReserve(),
+            };
         }
         catch (OutOfMemoryException)
         {
@@ -282,6 +287,7 @@ public sealed partial class ReplicaAcceptor
                     : null
                 ),
             IsDiskFull = full is not null,
+            ReserveBytes = full is null ? 0 : log.MeasureReserve(),
             RepairFrom = isDamaged ? log.CheckpointLsn : null,
             Memory =
                 isPaused && (Replica.LacksRoom || !Replica.Options.Memory.IsFlushHelping)

@@ -36,6 +36,15 @@ public sealed record WalOptions
     /// </summary>
     public long ReservedFreeBytes { get; init; } = 4 << 20;
 
+    /// <summary>What <see cref="LogRoom.Awaited"/> leaves free.</summary>
+    internal long AwaitedFloor => ReservedFreeBytes * 11 / 16;
+
+    /// <summary>What a new log leaves free. Reads open logs, and must leave room for a deletion.</summary>
+    internal long FirstSegmentFloor => ReservedFreeBytes * 23 / 32;
+
+    /// <summary>Below this a new log begins with one page. So 1,024 unused ranges can still be opened.</summary>
+    internal long ScarceBytes => ReservedFreeBytes * 5;
+
     /// <summary>The owner creates the directory. So a missing one is away, and no empty log replaces it.</summary>
     internal bool NeedsDirectory { get; init; }
 

@@ -106,6 +106,19 @@ public sealed partial class WriteAheadLog
         }
     }
 
+    /// <summary>The free bytes that <see cref="LogRoom.Awaited"/> may take; zero if the disk does not tell.</summary>
+    internal long MeasureReserve()
+    {
+        try
+        {
+            return Math.Max(0, _files.FileSystem.FreeBytes(_files.Directory) - _options.AwaitedFloor);
+        }
+        catch (IOException)
+        {
+            return 0;
+        }
+    }
+
     /// <summary>Begins the segment that an append needs. Without room for it the log is full.</summary>
     private void Rotate(int neededBytes, LogRoom room)
     {

@@ -1,6 +1,9 @@
+using GrainDb.Engine.Backups;
 using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Tests.Planning;
+using GrainDb.Interfaces.Backups;
+using GrainDb.Interfaces.Keys;
 using GrainDb.Interfaces.Keyspaces;
 using Xunit;
 
@@ -36,7 +39,8 @@ public sealed class ReserveRulesTests
     [InlineData("merges a sealed range", true)]
     [InlineData("divides a range whose split is logged", true)]
     [InlineData("ends a split", true)]
-    [InlineData("begins a split", false)]
+    [InlineData("claims a split", true)]
+    [InlineData("shortens a retention and names split keys", false)]
     [InlineData("lengthens a retention", false)]
     [InlineData("creates a keyspace", false)]
     [InlineData("changes a range", false)]
@@ -46,21 +50,25 @@ public sealed class ReserveRulesTests
         var map = Snapshot.FindKeyspace("shop")!;
         var range = map.Ranges[1];
         var split = SplitRow.Plan(Snapshot, range, "k"u8.ToArray(), range.Replicas, new(1), _ => true, Guid.NewGuid);
+        var shorter = new KeyspacePatch(Shop.Retention / 2);
         IEnumerable<MetaChange> rows = write switch
         {
             "hides a keyspace" => [Hiding],
             "closes a keyspace" => [MetaChange.Put(Shop, KeyspaceState.Closed)],
             "removes a keyspace" => KeyspaceRemoval.Next(Snapshot, map).Rows,
-            "shortens a retention" => Active(Shop with { Retention = Shop.Retention / 2 }),
+            "shortens a retention" => Active(KeyspacePatches.Apply(Snapshot, "shop", shorter)),
+            "shortens a retention and names split keys" => Active(
+                KeyspacePatches.Apply(Snapshot, "shop", shorter with { SplitKeys = [] })
+            ),
             "deletes an index" => Active(Shop with { Indexes = null }),
             "merges a sealed range" => MergeRules.RowsOf(Snapshot, range.Id, new(new(40), new(10))),
             "divides a range whose split is logged" => split.Divide(Snapshot, range, DateTimeOffset.UnixEpoch),
             "ends a split" => [MetaChange.Delete(MetaRows.SplitKey(range.Id))],
-            "begins a split" => [MetaChange.Put(MetaRows.SplitKey(range.Id), split)],
+            "claims a split" => [MetaChange.Put(MetaRows.SplitKey(range.Id), split)],
             "lengthens a retention" => Active(Shop with { Retention = Shop.Retention * 2 }),
             "creates a keyspace" => Active(Shop with { Name = "other", Retention = KeyspaceLimits.MinRetention }),
             "changes a range" => [MetaChange.Put(MetaRows.RangeKey(range.Id), range)],
-            _ => [new(MetaRows.BackupJobKey("1"), [])],
+            _ => [Backup(isScheduled: true, BackupJobState.Running)],
         };
 
         Assert.Equal(may, ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog, rows));
@@ -68,12 +76,20 @@ public sealed class ReserveRulesTests
         static MetaChange[] Active(KeyspaceDescriptor keyspace) => [MetaChange.Put(keyspace, KeyspaceState.Active)];
     }
 
-    [Fact]
-    public void A_backup_may_use_it_while_a_deleted_keyspace_waits_for_one()
+    [Theory]
+    [InlineData(true, BackupJobState.Running, true)]
+    [InlineData(true, BackupJobState.Done, true)]
+    [InlineData(false, BackupJobState.Running, false)]
+    [InlineData(false, BackupJobState.Failed, true)]
+    public void While_a_deleted_keyspace_waits_a_scheduled_backup_may_use_it_and_another_job_only_to_end(
+        bool isScheduled,
+        BackupJobState state,
+        bool may
+    )
     {
         _catalog.Write(MetaChange.Put(Shop, KeyspaceState.Deleting, deletedAt: new(1)));
 
-        Assert.True(ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog, [new(MetaRows.BackupJobKey("1"), [])]));
+        Assert.Equal(may, ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog, [Backup(isScheduled, state)]));
     }
 
     [Fact]
@@ -87,5 +103,13 @@ public sealed class ReserveRulesTests
         _catalog.Write(MetaChange.Put(MetaRows.NodeKey(old.Name), old));
 
         Assert.False(ReserveRules.MayUseReserve(Snapshot, Snapshot.Catalog, [Hiding]));
+    }
+
+    private static MetaChange Backup(bool isScheduled, BackupJobState state)
+    {
+        var (at, now) = (new Timestamp(1), DateTimeOffset.UnixEpoch);
+        var name = isScheduled ? BackupSchedule.NameAt(at) : "by-hand";
+        var job = new BackupJob("1", BackupJobKind.Backup, name, "eu1", at.ToString(), ["shop"], now) { State = state };
+        return MetaChange.Put(MetaRows.BackupJobKey(job.Id), new BackupJobRow(job, "silo", now));
     }
 }

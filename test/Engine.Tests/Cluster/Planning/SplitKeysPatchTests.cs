@@ -29,16 +29,32 @@ public sealed class SplitKeysPatchTests
     }
 
     [Fact]
-    public void A_bound_that_is_no_longer_named_may_go_and_a_new_one_is_missing()
+    public void A_bound_that_is_no_longer_named_may_go_unless_a_new_one_is_missing_beside_it()
     {
         var middle = _catalog.Snapshot.FindKeyspace("shop")!.Ranges[1].Id;
         Assert.Null(MergeRules.FindTaker(_catalog.Snapshot, middle));
 
-        Patch("shop", "d h");
-
+        Patch("shop", "d");
         Assert.NotNull(MergeRules.FindTaker(_catalog.Snapshot, middle));
+
+        Patch("shop", "d w");
+        Assert.Null(MergeRules.FindTaker(_catalog.Snapshot, middle));
+
+        Patch("shop", "d h");
+        Assert.Null(MergeRules.FindTaker(_catalog.Snapshot, middle));
         Assert.Equal([middle], _catalog.Snapshot.RangesWithSplitKeys);
         Assert.Equal(Keys("h"), _catalog.Snapshot.FindKeyspace("shop")!.MissingBounds[middle]);
+    }
+
+    [Fact]
+    public void A_missing_bound_is_found_although_an_earlier_release_has_dropped_the_digest()
+    {
+        Patch("shop", "d h t");
+        _catalog.Write(
+            MetaChange.Put(_catalog.Keyspace("shop") with { FirstSplitKeysDigest = null }, KeyspaceState.Active)
+        );
+
+        Assert.Single(_catalog.Snapshot.RangesWithSplitKeys);
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using GrainDb.Engine.Ranges;
 using GrainDb.Engine.Tests.Leader;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keys;
+using GrainDb.Interfaces.Ranges;
 using Xunit;
 using static GrainDb.Engine.Tests.Replication.TrioSteps;
 
@@ -84,6 +85,30 @@ public sealed class FullDiskTests
         _trio.Disks["node3"].CapacityBytes = long.MaxValue;
         _trio.Pass(500);
         Assert.Null(Write(_trio, _leader, "k", Value).Failure);
+    }
+
+    [Theory]
+    [InlineData(3072, null)]
+    [InlineData(2820, Outcome.NotApplied)] // a page above the floor of such writes
+    [InlineData(2700, Outcome.NotApplied)]
+    public void A_write_that_may_use_the_reserve_is_logged_only_if_the_followers_can_take_it(
+        int freeKilobytes,
+        Outcome? failure
+    )
+    {
+        Fill("node2", "node3");
+        WriteUntilRefused();
+        foreach (var node in (string[])["node2", "node3"])
+            _trio.Disks[node].CapacityBytes = _trio.Disks[node].UsedBytes + (freeKilobytes << 10);
+        _trio.Pass(500);
+
+        KeyWrite[] large = [.. Enumerable.Range(0, 8).Select(key => RangeRig.Put($"k{key}", Value))];
+        var write = _leader.WriteAsync(new RangeWrite(large, _leader.Descriptor.Generation) { MayUseReserve = true });
+
+        var refusal = _trio.Run(write.AsTask()).Failure;
+        Assert.Equal(failure, refusal?.Outcome);
+        Assert.True(refusal is null or { Code: ErrorCode.Unavailable }, $"{refusal}");
+        Assert.Equal(_written, _trio.Run(_leader.Retention.RaiseThresholdAsync(_written)));
     }
 
     [Fact]

@@ -31,6 +31,25 @@ public sealed class RoomTests
         }
     }
 
+    [Theory]
+    [InlineData(21, 256 << 10)]
+    [InlineData(20, 4096)]
+    [InlineData(3, 4096)]
+    public void A_new_log_takes_only_one_page_where_room_is_scarce(long freeMegabytes, long taken)
+    {
+        _disk.CapacityBytes = freeMegabytes << 20;
+
+        using var log = WriteAheadLog.Open(
+            WalOptions.Default,
+            _disk,
+            TestLog.Directory,
+            TestLog.Range,
+            TestLog.Incarnation
+        );
+
+        Assert.Equal(taken, log.AllocatedBytes);
+    }
+
     /// <summary>The frame and the marks of a segment take room too.</summary>
     [Fact]
     public void At_the_very_end_of_a_segment_it_counts_as_the_append_does()

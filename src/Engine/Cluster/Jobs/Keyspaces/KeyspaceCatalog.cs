@@ -2,6 +2,7 @@ using GrainDb.Engine.Catalog;
 using GrainDb.Engine.Control;
 using GrainDb.Engine.Planning;
 using GrainDb.Engine.Time;
+using GrainDb.Engine.Wal;
 using GrainDb.Interfaces.Errors;
 using GrainDb.Interfaces.Keyspaces;
 using GrainDb.Interfaces.Nodes;
@@ -20,6 +21,7 @@ internal sealed class KeyspaceCatalog(
     KeyspaceJob job,
     KeyspaceReplicas replicas,
     MajorityCheck majorities,
+    WalOptions wal,
     HybridLogicalClock clock,
     TimeProvider time
 ) : IKeyspaceCatalog
@@ -294,7 +296,8 @@ internal sealed class KeyspaceCatalog(
                     await job.RequireMajoritiesAsync(
                         existing,
                         $"keyspace '{name}' is not deleted, because every range needs a majority for that",
-                        cancellationToken
+                        cancellationToken,
+                        new DeletionRoom(existing.Ranges, wal)
                     );
                     var change = await catalog.TryChangeAsync(
                         snapshot,

@@ -21,8 +21,8 @@ namespace GrainDb.Engine.Jobs.Keyspaces;
 /// that is about to go, whoever still routes to it; (4) a third write removes the rows, and the nodes then remove
 /// replicas that no row names. A crash in between leaves the mark: the same request, or one of the live nodes, goes on.
 /// The stamp of a request that may be repeated is stored with the first write. A deletion cannot be taken back, and (2)
-/// needs a majority of every range, so it does not begin without them. With a schedule of backups, (2) waits for the
-/// next one (<see cref="KeyspaceRow.DeletedAt"/>).
+/// needs a majority of every range, with room, so it does not begin without them. With a schedule of backups, (2) waits
+/// for the next one (<see cref="KeyspaceRow.DeletedAt"/>).
 /// </summary>
 internal sealed partial class KeyspaceJob(
     MetaRequests catalog,
@@ -113,11 +113,17 @@ internal sealed partial class KeyspaceJob(
     }
 
     /// <inheritdoc cref="MajorityCheck.RequireAsync" path="/exception"/>
-    public Task RequireMajoritiesAsync(KeyspaceMap map, string refusal, CancellationToken cancellationToken) =>
+    public Task RequireMajoritiesAsync(
+        KeyspaceMap map,
+        string refusal,
+        CancellationToken cancellationToken,
+        DeletionRoom? room = null
+    ) =>
         majorities.RequireAsync(
             view => view.FindKeyspace(map.Keyspace.Name) is { State: not KeyspaceState.Closed } now ? now.Ranges : [],
             refusal,
-            cancellationToken
+            cancellationToken,
+            room
         );
 
     [LoggerMessage(

@@ -33,8 +33,8 @@ internal sealed class RangeMerges(
     /// <summary>All seals have this subject. Requests wait for a sealed range, so a node seals one at a time.</summary>
     private const string Sealing = "seal";
 
-    /// <summary>When the seal of a range was put off. The catalog's id stands for all ranges.</summary>
-    private readonly ConcurrentDictionary<RangeId, long> _postponedAt = new();
+    /// <summary>When and why the seal of a range was last put off. The catalog's id stands for all ranges.</summary>
+    private readonly ConcurrentDictionary<RangeId, (long At, string Reason)> _postponed = new();
 
     public RunsOn RunsOn => RunsOn.EachNode;
 
@@ -57,19 +57,24 @@ internal sealed class RangeMerges(
             yield return Step(range, range, stopping => GiveAwayAsync(range, seal, stopping));
         }
 
-        foreach (var over in _postponedAt.Where(each => time.GetElapsedTime(each.Value) >= options.SealPause))
-            _postponedAt.TryRemove(over);
-        if (isAnySealed || host.IsLeaving || _postponedAt.ContainsKey(RangeId.Meta))
+        foreach (var gone in _postponed.Where(each => snapshot.FindRange(each.Key) is null))
+            _postponed.TryRemove(gone);
+        if (isAnySealed || host.IsLeaving || Pauses(RangeId.Meta))
             yield break;
-        if (
-            host.Leaders.FirstOrDefault(each => MayGo(snapshot, each) && !_postponedAt.ContainsKey(each.Range)) is
-            { } empty
-        )
+
+        // The one that was tried longest ago, so that ranges which must stay do not take every turn.
+        var empty = host
+            .Leaders.Where(each => MayGo(snapshot, each) && !Pauses(each.Range))
+            .MinBy(each => _postponed.TryGetValue(each.Range, out var last) ? last.At : long.MinValue);
+        if (empty is not null)
             yield return Step(Sealing, empty.Range, stopping => SealAsync(empty, stopping));
     }
 
     private JobStep Step(object subject, RangeId range, Func<CancellationToken, Task> run) =>
         new(subject, run, why => RangeMergesLog.NotMerged(logger, range, why));
+
+    private bool Pauses(RangeId range) =>
+        _postponed.TryGetValue(range, out var last) && time.GetElapsedTime(last.At) < options.SealPause;
 
     private bool MayGo(CatalogSnapshot snapshot, RangeLeader leader) =>
         leader.Descriptor is { Start: [_, ..], End: not null }
@@ -112,23 +117,26 @@ internal sealed class RangeMerges(
             meta.Nodes.Concat(taker.AllReplicas.Select(replica => replica.Node)),
             stopping
         );
-        if (StepReadiness.FindFull(meta, facts) is [_, ..])
-            return Postpone(RangeId.Meta);
-        return (read.Failure is null && StepReadiness.AllTakeWrites(taker, facts)) || MergingFaults.TrustNextRange
-            ? taker.Id
-            : Postpone(range);
+        if (StepReadiness.FindFull(meta, facts) is [_, ..] full)
+            return Postpone(RangeId.Meta, $"the catalog's disk is full on {string.Join(", ", full)}");
+        _postponed.TryRemove(RangeId.Meta, out _);
+        if (MergingFaults.TrustNextRange || (read.Failure is null && StepReadiness.AllTakeWrites(taker, facts)))
+            return taker.Id;
+        return Postpone(range, $"the next range, {taker.Id}, has no leader, or a replica that is down, broken or full");
+
+        RangeId? Postpone(RangeId waiting, string reason)
+        {
+            if (_postponed.GetValueOrDefault(waiting).Reason != reason)
+                RangeMergesLog.NotMerged(logger, range, reason);
+            _postponed[waiting] = (time.GetTimestamp(), reason);
+            return null;
+        }
 
         // Each attempt looks again, because the next range may be going too.
         ValueTask<ReadResult> ReadTakerAsync(CatalogSnapshot view) =>
             (taker = MergeRules.FindTaker(view, range)) is null
                 ? new(ReadResult.Failed(RangeFailures.Invalid($"range {range} stays")))
                 : router.Leader(taker.Id).ReadAsync(new RangeRead(taker.Start, Timestamp.Zero, taker.Generation));
-    }
-
-    private RangeId? Postpone(RangeId range)
-    {
-        _postponedAt[range] = time.GetTimestamp();
-        return null;
     }
 
     private async Task GiveAwayAsync(RangeId range, RangeSeal seal, CancellationToken stopping)

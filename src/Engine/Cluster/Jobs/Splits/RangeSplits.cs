@@ -234,10 +234,7 @@ internal sealed class RangeSplits(
         foreach (var replica in split.New.Replicas)
         {
             if (!nodes.IsUp(replica.Node) || snapshot.FindNode(replica.Node) is not { } row)
-                throw Failed(
-                    ErrorCode.Unavailable,
-                    $"node {replica.Node} is down; a range is split when all its replicas are there"
-                );
+                throw Down(replica.Node);
             var creation = new ReplicaCreation(
                 row.Incarnation,
                 [new PlannedReplica(split.New.Id, replica.Id, voters) { IsUnfilled = true }]
@@ -268,11 +265,18 @@ internal sealed class RangeSplits(
         }
     }
 
+    /// <exception cref="GrainDbException">The node of a voter is down.</exception>
+    public void RequireUp(ReplicaDescriptor[] voters)
+    {
+        if (Array.Find(voters, voter => !nodes.IsUp(voter.Node)) is { } down)
+            throw Down(down.Node);
+    }
+
     /// <summary>
     /// The split's first row may have been the last that fitted into the catalog's log. Neither part would serve while
     /// the catalog refuses the rows that follow the record.
     /// </summary>
-    private async Task RequireRoomInCatalogAsync(CancellationToken cancellationToken)
+    public async Task RequireRoomInCatalogAsync(CancellationToken cancellationToken)
     {
         var meta = catalog.Find(RangeId.Meta)!;
         var facts = await majorities.SurveyAsync(meta.Nodes, cancellationToken);
@@ -304,6 +308,9 @@ internal sealed class RangeSplits(
 
     private async Task<Failure?> CreateAsync(string name, RoomRequest request, ReplicaCreation creation) =>
         await room.ReserveAsync(name, request) ?? await nodes.CreateReplicasAsync(name, creation);
+
+    private static GrainDbException Down(string node) =>
+        Failed(ErrorCode.Unavailable, $"node {node} is down; a range is split when all its replicas are there");
 
     private static GrainDbException Failed(ErrorCode code, string detail) => new(Failure.NotApplied(code, detail));
 }

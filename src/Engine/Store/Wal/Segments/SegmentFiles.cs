@@ -32,20 +32,15 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
         Create(header, wantedBytes, neededBytes, options.ReservedFreeBytes + NodeReserve());
 
     /// <summary>
-    /// Creates the first segment of a log. On a full disk it takes one page of the reserve, because a range that nobody
-    /// has used yet must be opened before it can be read or deleted.
+    /// Creates the first segment of a log. It may use the reserve, because a range that nobody has used yet must be
+    /// opened before it can be read or deleted. Where room is scarce it has one page, so that all ranges of a keyspace
+    /// can be opened.
     /// </summary>
     /// <exception cref="DiskFullException">The disk is full, and nothing has changed.</exception>
     public Segment CreateFirst(SegmentHeader header, long wantedBytes)
     {
-        try
-        {
-            return Create(header, wantedBytes, neededBytes: 0);
-        }
-        catch (DiskFullException)
-        {
-            return CreateFromReserve(header, neededBytes: 0, LogRoom.Awaited);
-        }
+        var isScarce = fileSystem.FreeBytes(directory) - wantedBytes < options.ScarceBytes + NodeReserve();
+        return Create(header, isScarce ? 0 : wantedBytes, neededBytes: 0, options.FirstSegmentFloor);
     }
 
     /// <summary>Creates a small segment, and may use a part of the reserved space.</summary>
@@ -59,7 +54,7 @@ internal sealed class SegmentFiles(IWalFileSystem fileSystem, string directory, 
                 neededBytes,
                 (options.ReservedFreeBytes * 3 / 4) + (NodeReserve() / 2)
             ),
-            LogRoom.Awaited => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes * 11 / 16),
+            LogRoom.Awaited => Create(header, wantedBytes: 0, neededBytes, options.AwaitedFloor),
             LogRoom.Threshold => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes * 5 / 8),
             _ => Create(header, wantedBytes: 0, neededBytes, options.ReservedFreeBytes / 2),
         };
